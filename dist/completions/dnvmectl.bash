@@ -28,7 +28,7 @@ _dnvmectl_head_settings="--activation-timeout-ms --queue-timeout-ms --max-tries 
 _dnvmectl_layout="--legs --redundancy --chunk --thin --include --exclude --anti-affinity --place --wait --dry-run"
 _dnvmectl_new_legs="$_dnvmectl_layout --no-thin --rate"
 _dnvmectl_new_volume="$_dnvmectl_layout --size --actives --mode --standbys --node --replicas --standby-nodes \
-	--lease-ms --preallocate --encrypt --checksums --label --preferred-site --sector-size --rebuild-rate --tls"
+	--lease-ms --preallocate --encrypt --no-checksums --label --preferred-site --sector-size --rebuild-rate --tls"
 
 # Prints the options of the command "NOUN VERB" and the global options.
 _dnvmectl_options() {
@@ -37,7 +37,7 @@ _dnvmectl_options() {
 	disk\ create | disk\ add) echo "--name --node --label --force --dry-run" ;;
 	node\ set) echo "--label --remove-label --portal --add-portal --remove-portal --port-count \
 		--move-busy-ports --force --dry-run" ;;
-	disk\ set) echo "--label --remove-label --accept-old-contents --yes --dry-run" ;;
+	disk\ set) echo "--label --remove-label --accept-old-contents --clear-errors --yes --dry-run" ;;
 	node\ list | disk\ list | volume\ list | snapshot\ list) echo "--label" ;;
 	snapshot\ create) echo "--label --dry-run" ;;
 	snapshot\ export) echo "--since" ;;
@@ -53,12 +53,12 @@ _dnvmectl_options() {
 	migration\ commit | migration\ abort) echo "--all --force --yes --dry-run" ;;
 	volume\ set) echo "--standbys --standby-nodes --controllers --label --remove-label \
 		--preferred-site --no-preferred-site --rebuild-rate --no-rebuild-rate --tls --cancel-layout \
-		$_dnvmectl_new_legs" ;;
+		--checksums $_dnvmectl_new_legs" ;;
 	host\ secret) echo "--tls" ;;
 	host\ setup) echo "--authenticate --no-authenticate --heads --no-service --root --dry-run" ;;
 	host\ service) echo "--heads" ;;
-	host\ create) echo "--nqn --authenticate --no-authenticate --dry-run" ;;
-	host\ set) echo "--authenticate --no-authenticate --rotate-secret --dry-run" ;;
+	host\ create) echo "--nqn --authenticate --no-authenticate --digests --dry-run" ;;
+	host\ set) echo "--authenticate --no-authenticate --rotate-secret --digests --no-digests --dry-run" ;;
 	head\ create) echo "--identity --node --activation --policy $_dnvmectl_head_settings --dry-run" ;;
 	head\ set) echo "$_dnvmectl_head_settings --dry-run" ;;
 	path\ create) echo "--device --subsystem --portal --nsid --priority --dry-run" ;;

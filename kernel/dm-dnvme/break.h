@@ -27,6 +27,8 @@
 #define DNVME_BREAK "mark"
 #elif defined(DNVME_BREAK_state)
 #define DNVME_BREAK "state"
+#elif defined(DNVME_BREAK_stable)
+#define DNVME_BREAK "stable"
 #endif
 
 /* A closed gate still admits bios. */
@@ -113,6 +115,16 @@ static inline bool dnvme_break_mark(void)
 static inline bool dnvme_break_state(void)
 {
 #ifdef DNVME_BREAK_state
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* A gate with stable_writes sends the pages of the writer. */
+static inline bool dnvme_break_stable(void)
+{
+#ifdef DNVME_BREAK_stable
 	return true;
 #else
 	return false;

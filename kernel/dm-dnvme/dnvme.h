@@ -12,6 +12,7 @@
 #include <linux/device-mapper.h>
 #include <linux/dm-dnvme.h>
 #include <linux/jiffies.h>
+#include <linux/mempool.h>
 #include <linux/percpu.h>
 #include <linux/spinlock.h>
 #include <linux/wait.h>
@@ -192,12 +193,13 @@ struct dnvme {
 	struct dnvme_geometry geo;
 	sector_t shift;		/* if @is_linear: leg sector minus target sector */
 	bool is_linear;		/* it has exactly one leg */
-	bool slow_end;		/* thin_block, confirm_reads or lost_marker is set */
+	bool slow_end;		/* a successful bio needs dnvme_end_io_slow() */
 	u8 thin_shift;		/* log2 of thin_block; 0: not set */
 	blk_opf_t slow_flags;	/* a bio with any of these takes the slow path */
 	blk_opf_t write_flags;	/* added to every write */
 	bool can_retry;		/* a bio that fails may be held */
 	bool records;		/* record the state of each bio at its submission */
+	mempool_t *copies;	/* pages, with stable_writes; otherwise NULL */
 	unsigned long write_ttl;	/* in jiffies; 0: no limit */
 	struct dnvme_spec spec;	/* only dnvme_hold_on_error() changes it later */
 
@@ -231,6 +233,7 @@ struct dnvme_io {
 	unsigned long arrived;		/* in jiffies; set if records, or if held */
 	bool has_data;			/* while held: a read that waits for confirmation */
 	struct dnvme_thin_op thin;	/* set only with thin_block, and not for reads */
+	struct bio_vec copy;		/* see stable.h; set if the bio refers to it */
 	bool retryable;			/* this and below: set by dnvme_record_bio() */
 	bool is_last_try;		/* see park.h */
 	unsigned short flags;

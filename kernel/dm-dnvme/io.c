@@ -10,6 +10,7 @@
 #include "lease.h"
 #include "marker.h"
 #include "park.h"
+#include "stable.h"
 #include "stats.h"
 #include "thin.h"
 #include "unmap.h"
@@ -191,8 +192,20 @@ static noinline int dnvme_map_read_only(struct dnvme *d, struct dnvme_leg *leg, 
 	return DM_MAPIO_SUBMITTED;
 }
 
+static noinline int dnvme_map_stable(struct dnvme *d, struct dnvme_leg *leg, struct bio *bio)
+{
+	int r;
+
+	dnvme_stable_begin(d, bio);
+	r = dnvme_submit_special(d, leg, bio, false);
+	if (r == DM_MAPIO_REQUEUE)
+		dnvme_stable_end(d, bio);
+	return r;
+}
+
 /* These options exclude each other, and share one test so that neither adds a cost. */
-#define DNVME_WRITE_FILTERS (BIT(DNVME_OPTION_READ_ONLY) | BIT(DNVME_OPTION_UNMAP_ZEROES))
+#define DNVME_WRITE_FILTERS (BIT(DNVME_OPTION_READ_ONLY) | BIT(DNVME_OPTION_UNMAP_ZEROES) | \
+			     BIT(DNVME_OPTION_STABLE_WRITES))
 
 static noinline int dnvme_map_special(struct dnvme *d, struct bio *bio)
 {
@@ -202,7 +215,10 @@ static noinline int dnvme_map_special(struct dnvme *d, struct bio *bio)
 	if (leg && (d->spec.opts.given & DNVME_WRITE_FILTERS)) {
 		if (dnvme_option_given(&d->spec.opts, DNVME_OPTION_READ_ONLY))
 			return dnvme_map_read_only(d, leg, bio);
-		if (leg->dev && dnvme_is_zero_write(bio))
+		if (d->copies && bio_op(bio) == REQ_OP_WRITE)
+			return dnvme_map_stable(d, leg, bio);
+		if (dnvme_option_given(&d->spec.opts, DNVME_OPTION_UNMAP_ZEROES) && leg->dev &&
+		    dnvme_is_zero_write(bio))
 			return dnvme_map_zero_write(d, leg, bio);
 	}
 	if (leg)
@@ -216,7 +232,8 @@ blk_opf_t dnvme_slow_path_flags(const struct dnvme *d)
 {
 	blk_opf_t slow_flags = REQ_PREFLUSH | REQ_INTEGRITY | (REQ_OP_MASK & ~REQ_OP_WRITE);
 
-	if (d->write_flags || dnvme_option_given(&d->spec.opts, DNVME_OPTION_READ_ONLY))
+	if (d->write_flags || dnvme_option_given(&d->spec.opts, DNVME_OPTION_READ_ONLY) ||
+	    dnvme_option_given(&d->spec.opts, DNVME_OPTION_STABLE_WRITES))
 		slow_flags |= REQ_OP_WRITE;
 	return slow_flags;
 }
@@ -288,6 +305,8 @@ static noinline int dnvme_end_io_error(struct bio *bio, blk_status_t *error, str
 	r = dnvme_exit_failed(ti->private, bio, *error);
 	if (r != DM_ENDIO_INCOMPLETE && dnvme_may_be_tracked(ti->private, bio))
 		dnvme_thin_end(bio, false);
+	if (r != DM_ENDIO_INCOMPLETE)
+		dnvme_stable_end(ti->private, bio);
 	return r;
 }
 
@@ -306,7 +325,7 @@ static __always_inline int dnvme_exit_succeeded(const struct dnvme_io *io)
 	return DM_ENDIO_DONE;
 }
 
-/* A success may not be enough with confirm_reads, lost_marker or thin_block. */
+/* For confirm_reads, lost_marker, stable_writes and thin_block. */
 static noinline int dnvme_end_io_slow(struct dnvme *d, struct bio *bio, blk_status_t *error)
 {
 	struct dnvme_io *io = dnvme_bio_io(bio);
@@ -325,6 +344,7 @@ static noinline int dnvme_end_io_slow(struct dnvme *d, struct bio *bio, blk_stat
 		dnvme_thin_repeat(io->leg, bio);
 		return DM_ENDIO_INCOMPLETE;
 	}
+	dnvme_stable_end(d, bio);
 	return dnvme_exit_succeeded(io);
 }
 

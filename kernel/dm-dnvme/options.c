@@ -231,6 +231,7 @@ static const struct option_row rows[DNVME_NR_OPTIONS] = {
 	[DNVME_OPTION_REPAIR] = { DNVME_OPT_REPAIR, 0, dnvme_parse_flag },
 	[DNVME_OPTION_LOST_MARKER] = { DNVME_OPT_LOST_MARKER, 1,
 		dnvme_parse_marker, dnvme_emit_marker },
+	[DNVME_OPTION_STABLE_WRITES] = { DNVME_OPT_STABLE_WRITES, 0, dnvme_parse_flag },
 };
 
 static int dnvme_find_option(const char *word, char **error)
@@ -308,6 +309,13 @@ static int dnvme_check_hold_on_error(const struct dnvme_options *opts, unsigned 
 	}
 	if (dnvme_option_given(opts, DNVME_OPTION_REPAIR) && (nr_legs != 1 || opts->lease_ms)) {
 		*error = "repair needs exactly one leg, and conflicts with lease_ms";
+		return -EINVAL;
+	}
+	if (dnvme_option_given(opts, DNVME_OPTION_STABLE_WRITES) &&
+	    (nr_legs != 1 || opts->thin_block ||
+	     dnvme_option_given(opts, DNVME_OPTION_UNMAP_ZEROES) ||
+	     dnvme_option_given(opts, DNVME_OPTION_READ_ONLY))) {
+		*error = "stable_writes needs exactly one leg, which is writable and not thin";
 		return -EINVAL;
 	}
 	if (!nr_legs && (now || later)) {

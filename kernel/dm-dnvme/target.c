@@ -21,6 +21,7 @@
 #include "member/target.h"
 #include "pause.h"
 #include "prealloc.h"
+#include "stable.h"
 #include "thin.h"
 #include "unmap.h"
 
@@ -107,6 +108,7 @@ static void dnvme_free(struct dnvme *d)
 	struct dnvme_leg *leg;
 
 	dnvme_lease_exit(d);
+	dnvme_stable_exit(d);
 	for (leg = d->leg; leg < dnvme_legs_end(d); leg++) {
 		if (leg->dev)
 			dm_put_device(d->ti, leg->dev);
@@ -136,7 +138,7 @@ static int dnvme_init_target(struct dnvme *d)
 	ti->num_secure_erase_bios = clones;
 	ti->num_write_zeroes_bios = d->write_flags ? 0 : clones;
 	d->is_linear = d->geo.nr_legs == 1;
-	d->slow_end = d->thin_shift || d->lease.confirms ||
+	d->slow_end = d->thin_shift || d->lease.confirms || d->copies ||
 		      dnvme_option_given(&d->spec.opts, DNVME_OPTION_LOST_MARKER);
 	d->shift = d->leg[0].offset - ti->begin;
 	if (d->geo.nr_legs < 2)
@@ -203,6 +205,8 @@ static int dnvme_create(struct dm_target *ti, struct dnvme_spec *spec)
 		r = dnvme_get_leg_devices(d);
 	if (!r)
 		r = dnvme_lease_init(d);
+	if (!r)
+		r = dnvme_stable_init(d);
 	if (!r)
 		r = dnvme_init_target(d);
 	if (r) {

@@ -93,6 +93,10 @@ const std::map<std::string, Setter>& setters() {
          [](Text value, VolumeClass& out) {
              return parse_switch(value).map([&](bool on) { out.request.set_encrypt(on); });
          }},
+        {"checksums",
+         [](Text value, VolumeClass& out) {
+             return parse_switch(value).map([&](bool on) { out.request.set_checksums(on); });
+         }},
         {"tls",
          [](Text value, VolumeClass& out) {
              return api::parse_tls(value).map([&](v1::Tls tls) { out.request.set_tls(tls); });
@@ -177,7 +181,7 @@ Status check_snapshot_class(const Parameters& parameters) {
     return {};
 }
 
-/// A clone always has the controllers of its source.
+/// A clone always has the controllers and the checksum setting of its source.
 Status adapt_to_source(v1::CreateVolumeRequest& request, const v1::VolumeView& source,
                        bool independent) {
     if (!source.replicas().empty()) {
@@ -188,6 +192,7 @@ Status adapt_to_source(v1::CreateVolumeRequest& request, const v1::VolumeView& s
                     "a clone has the TLS setting of its source: use a class that has the same");
     }
     request.clear_tls();
+    request.clear_checksums();
     request.clear_standbys();
     request.mutable_placement()->clear_preferred_site();
     if (independent || !has_layout(request, source)) {

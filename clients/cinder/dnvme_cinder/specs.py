@@ -49,6 +49,7 @@ _SPECS: dict[str, Callable[[str], Fields]] = {
     "replicas": lambda text: {"replicas": _number(text)},
     "sector_size": lambda text: {"sector_bytes": _number(text)},
     "encrypt": lambda text: {"encrypt": _switch(text)},
+    "checksums": lambda text: {"checksums": _switch(text)},
     "independent_clones": lambda text: {"independent": _switch(text)},
 }
 _PLACEMENT_SPECS: dict[str, Callable[[str], Fields]] = {

@@ -44,6 +44,7 @@
 #define DNVME_OPT_THIN_BLOCK		"thin_block"	/* <sectors> */
 #define DNVME_OPT_PREALLOCATE		"preallocate"
 #define DNVME_OPT_REPAIR		"repair"
+#define DNVME_OPT_STABLE_WRITES		"stable_writes"
 #define DNVME_OPT_LOST_MARKER		"lost_marker"	/* <32 hexadecimal digits> */
 
 /* A marked sector has the marker in one of its first slots, which have the marker's size. */

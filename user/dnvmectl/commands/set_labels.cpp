@@ -13,6 +13,7 @@ struct SetLabelsOptions {
     std::vector<std::string> remove;
     bool dry_run = false;
     bool accepts = false;
+    bool clears_errors = false;
     bool yes = false;
 };
 
@@ -23,6 +24,7 @@ Status set_disk_labels(Session& session, const SetLabelsOptions& arguments) {
     request.mutable_remove()->Assign(arguments.remove.begin(), arguments.remove.end());
     request.set_dry_run(arguments.dry_run);
     request.set_accept_old_contents(arguments.accepts);
+    request.set_clear_errors(arguments.clears_errors);
     if (arguments.accepts && !arguments.yes && !arguments.dry_run) {
         if (auto confirmed =
                 confirm(session, "Volumes that have no other copy than on disk '" + arguments.name +
@@ -31,11 +33,11 @@ Status set_disk_labels(Session& session, const SetLabelsOptions& arguments) {
             return confirmed;
         }
     }
-    return run_and_show(session, &Client::Stub::SetDisk, request,
-                        [&](const Outcome& outcome) -> Status {
-                            print_changed(session.out, outcome.object.disk());
-                            return {};
-                        });
+    return run_and_show(
+        session, &Client::Stub::SetDisk, request, [&](const Outcome& outcome) -> Status {
+            print_changed(session.out, outcome.object.disk(), arguments.clears_errors);
+            return {};
+        });
 }
 
 constexpr auto kDiskSetHelp =
@@ -54,7 +56,7 @@ Examples:
 void add_disk_set(CLI::App& disk, CommandLine& line) {
     const auto arguments = std::make_shared<SetLabelsOptions>();
     CLI::App* verb =
-        add_verb(disk, line, "set", "Change the labels of a disk, or accept its old contents",
+        add_verb(disk, line, "set", "Change the labels or the state of a disk",
                  [arguments](Session& session) { return set_disk_labels(session, *arguments); });
     verb->footer(kDiskSetHelp);
     add_name(*verb, arguments->name, "Name of the disk");
@@ -62,7 +64,9 @@ void add_disk_set(CLI::App& disk, CommandLine& line) {
     CLI::Option* remove = add_remove_labels(*verb, arguments->remove);
     CLI::Option* accept = verb->add_flag("--accept-old-contents", arguments->accepts,
                                          "Use a disk that has returned with older contents");
-    require_any(*verb, {set, remove, accept});
+    CLI::Option* clear = verb->add_flag("--clear-errors", arguments->clears_errors,
+                                        "Forget the damaged blocks, and use a failing disk again");
+    require_any(*verb, {set, remove, accept, clear});
     verb->add_flag("-y,--yes", arguments->yes, "Do not ask for confirmation");
     add_dry_run(*verb, arguments->dry_run);
 }

@@ -119,7 +119,8 @@ Status with_transfer_path(Session& session, const v1::TransferEvent::Opened& ope
                                               .address = portal.address(),
                                               .port = portal.port(),
                                               .subsystem_nqn = controller.subsystem_nqn(),
-                                              .tls = opened.volume().volume().tls_hosts()};
+                                              .tls = opened.volume().volume().tls_hosts(),
+                                              .digests = true};
             done = initiator->connect(connection, keys::Secret(opened.dhchap_secret()));
             if (done) {
                 connected.push_back(connection);

@@ -56,8 +56,9 @@ void print_details(const Printer& out, const v1::DiskView& view) {
         .row({"labels", label_list(disk)});
     add_sectors(table, disk.sector_bytes());
     if (disk.damaged_blocks() != 0) {
-        table.row({"damaged", fmt::format("{} blocks of 4 KiB, last at {}", disk.damaged_blocks(),
-                                          time_words(disk.damaged_unix_s()))});
+        table.row({"damaged", fmt::format("{} blocks of 4 KiB, last at {}{}", disk.damaged_blocks(),
+                                          time_words(disk.damaged_unix_s()),
+                                          disk.failing() ? "; the disk is failing" : "")});
     }
     add_problem(table, disk.name(), view.problem());
     out.print(table);
@@ -69,7 +70,10 @@ void print_created(const Printer& out, const v1::DiskView& view) {
                and_sectors(view.disk().sector_bytes()));
 }
 
-void print_changed(const Printer& out, const v1::DiskView& view) {
+void print_changed(const Printer& out, const v1::DiskView& view, bool has_cleared_errors) {
+    if (has_cleared_errors) {
+        return out.result(view, "errors of disk {} cleared", view.disk().name());
+    }
     out.result(view, "labels of disk {}: {}", view.disk().name(), label_list(view.disk()));
 }
 

@@ -9,6 +9,6 @@ namespace dnvme::ctl {
 void print_list(const Printer& out, const v1::DiskList& disks);
 void print_details(const Printer& out, const v1::DiskView& view);
 void print_created(const Printer& out, const v1::DiskView& view);
-void print_changed(const Printer& out, const v1::DiskView& view);
+void print_changed(const Printer& out, const v1::DiskView& view, bool has_cleared_errors);
 
 }  // namespace dnvme::ctl

@@ -61,6 +61,9 @@ void print_details(const Printer& out, const v1::HostView& view) {
         .row({"authentication", authentication_of(view.host())})
         .row({"discovery", portal_list(view.discovery())})
         .row({"volumes", joined(view.volumes())});
+    if (view.host().digests()) {
+        table.row({"digests", "yes"});
+    }
     if (!view.detaching_volumes().empty()) {
         table.row({"detaching", joined(view.detaching_volumes())});
     }
@@ -80,15 +83,20 @@ void print_created(const Printer& out, const v1::HostView& view) {
                view.host().authenticates() ? ", with authentication" : "");
 }
 
-void print_changed(const Printer& out, const v1::HostView& view, bool is_rotation) {
+void print_changed(const Printer& out, const v1::HostView& view,
+                   const v1::SetHostRequest& request) {
     if (out.is_json()) {
         return out.print_json(to_json(view));
     }
-    if (is_rotation) {
+    if (request.rotate_secret()) {
         out.say("secret of host {} rotated", view.host().name());
-    } else {
+    }
+    if (request.has_authenticate()) {
         out.say("authentication of host {}: {}", view.host().name(),
                 authentication_of(view.host()));
+    }
+    if (request.has_digests()) {
+        out.say("digests of host {}: {}", view.host().name(), view.host().digests() ? "yes" : "no");
     }
 }
 

@@ -21,7 +21,7 @@ void print_details(const Printer& out, const v1::HostView& view);
 void print_details(const Printer& out, const v1::HostSecret& secret);
 void print_created(const Printer& out, const v1::HostView& view);
 /// The authentication of a host was turned on or off, or its secret was rotated.
-void print_changed(const Printer& out, const v1::HostView& view, bool is_rotation);
+void print_changed(const Printer& out, const v1::HostView& view, const v1::SetHostRequest& request);
 void print_attached(const Printer& out, const Attachment& attachment);
 /// Prints the results of `host connect` or `host disconnect`.
 void print_connections(const Printer& out, const host::ConnectReport& report, bool is_dry_run);

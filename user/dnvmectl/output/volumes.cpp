@@ -318,14 +318,43 @@ void add_attachments(Table& table, const v1::VolumeView& view) {
     }
 }
 
+std::string checksum_state(const v1::VolumeView& view) {
+    int members = 0;
+    int converted = 0;
+    bool lacks_space = false;
+    const auto count = [&](const v1::VolumeView& part) {
+        for (const v1::LegInfo& leg : part.volume().legs()) {
+            for (const v1::MemberInfo& member : leg.members()) {
+                ++members;
+                converted += member.checksums() ? 1 : 0;
+                lacks_space |= member.lacks_space_to_convert();
+            }
+        }
+    };
+    if (view.legs().empty() && view.replicas().empty()) {
+        count(view);
+    }
+    std::ranges::for_each(view.legs(), count);
+    std::ranges::for_each(view.replicas(), count);
+    const v1::LegInfo& leg = first_leg(view);
+    if (leg.has_checksums() && !leg.checksums()) {
+        return "no";
+    }
+    if (leg.checksums() && converted == members) {
+        return "yes";
+    }
+    return fmt::format("{} of {} members; the conversion {}", converted, members,
+                       lacks_space       ? "lacks space"
+                       : leg.checksums() ? "is running"
+                                         : "has not begun");
+}
+
 void add_damage(Table& table, const v1::VolumeView& view) {
     const v1::DamageView& damage = view.damage();
-    if (first_leg(view).checksums()) {
-        table.row({"checksums",
-                   damage.repaired_bytes() == 0
-                       ? "yes"
-                       : fmt::format("yes; {} repaired", format_size(damage.repaired_bytes()))});
-    }
+    table.row({"checksums", damage.repaired_bytes() == 0
+                                ? checksum_state(view)
+                                : fmt::format("{}; {} repaired", checksum_state(view),
+                                              format_size(damage.repaired_bytes()))});
     std::vector<std::string> lost;
     for (const v1::DamageView::Range& range : damage.lost()) {
         lost.push_back(

@@ -131,7 +131,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
                    OwnerChoice(std::chrono::seconds(config.failback_s),
                                std::chrono::seconds(config.timeout_s)),
                    std::chrono::seconds(config.offline_s),
-                   AutoRebuild(std::chrono::seconds(config.replace_after_s))),
+                   AutoRebuild(std::chrono::seconds(config.replace_after_s)), config.convert),
       watch_(observed_, watch_listener()),
       relay_(observed_, registration_, config.node,
              [this](const v1::RelayedRequest& request) { return answer_relayed(*this, request); }) {

@@ -142,8 +142,9 @@ std::map<std::string, std::uint64_t> apply_damage(const DamageReport& report, v1
     std::ranges::set_difference(before, report.examined, std::inserter(blocks, blocks.end()));
     for (const auto& [offset, disks] : report.outcome.lost) {
         blocks.insert(offset);
-        if (!before.contains(offset) && !damage.is_incomplete()) {
-            for (const std::string& disk : disks) {
+        // With a full list, the block may have been counted before, so a disk gets at most one.
+        for (const std::string& disk : before.contains(offset) ? std::set<std::string>() : disks) {
+            if (!damage.is_incomplete() || !on_disks.contains(disk)) {
                 on_disks[disk]++;
             }
         }

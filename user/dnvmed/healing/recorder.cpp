@@ -5,6 +5,7 @@
 #include <spdlog/spdlog.h>
 
 #include "base/unix_time.h"
+#include "model/disk_damage.h"
 #include "model/find_uuid.h"
 
 namespace dnvme::daemon {
@@ -58,8 +59,7 @@ Status save_damage(store::Store& store, const DamageReport& report) {
     for (const auto& [uuid, blocks] : on_disks) {
         if (const v1::Disk* found = model::find_uuid(loaded->cluster.disks, uuid)) {
             v1::Disk disk = *found;
-            disk.set_damaged_blocks(disk.damaged_blocks() + blocks);
-            disk.set_damaged_unix_s(unix_now());
+            model::count_damage(disk, blocks, unix_now());
             change.put(disk);
             spdlog::warn("volume {}: disk {} had {} damaged block(s)", volume.name(), disk.name(),
                          blocks);

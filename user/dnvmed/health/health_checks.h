@@ -60,6 +60,7 @@ inline constexpr Check kDiskDown{"DISK_DOWN", kWarning, "disk"};
 inline constexpr Check kDiskNearlyFull{"DISK_NEARLY_FULL", kWarning, "disk"};
 inline constexpr Check kDiskRecordsOutdated{"DISK_RECORDS_OUTDATED", kWarning, "disk"};
 inline constexpr Check kDiskDamagedBlocks{"DISK_DAMAGED_BLOCKS", kWarning, "disk"};
+inline constexpr Check kDiskFailing{"DISK_FAILING", kWarning, "disk"};
 inline constexpr Check kDiskGrown{"DISK_GROWN", kNotice, "disk"};
 
 inline constexpr Check kVolumeDown{"VOLUME_DOWN", kError, "volume"};
@@ -68,6 +69,7 @@ inline constexpr Check kVolumeDamaged{"VOLUME_DAMAGED", kError, "volume"};
 inline constexpr Check kVolumeMismatch{"VOLUME_MISMATCH", kError, "volume"};
 inline constexpr Check kVolumeUnreadable{"VOLUME_UNREADABLE", kError, "volume"};
 inline constexpr Check kVolumeDegraded{"VOLUME_DEGRADED", kWarning, "volume"};
+inline constexpr Check kVolumeNotConverted{"VOLUME_NOT_CONVERTED", kWarning, "volume"};
 inline constexpr Check kVolumeDeleting{"VOLUME_DELETING", kNotice, "volume"};
 inline constexpr Check kVolumeNoRedundancy{"VOLUME_NO_REDUNDANCY", kNotice, "volume"};
 inline constexpr Check kVolumeNoStandby{"VOLUME_NO_STANDBY", kNotice, "volume"};

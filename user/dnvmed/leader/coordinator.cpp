@@ -14,6 +14,7 @@
 #include "model/owner_change.h"
 #include "model/ports.h"
 #include "model/roles.h"
+#include "rebalance/conversion.h"
 #include "rebalance/node_rebalance.h"
 #include "store/batches.h"
 #include "store/codec.h"
@@ -299,6 +300,9 @@ Status Coordinator::survey(const store::Election& election, std::int64_t revisio
         // round.
         auto steps = auto_rebuild_.steps(records_.cluster, records_.statuses,
                                          std::chrono::steady_clock::now());
+        if (steps.empty() && has_changed) {
+            steps = conversion_steps(records_.cluster, records_.statuses, converts_all_);
+        }
         done = move_parts(election, make_batch(records_.cluster, std::move(steps)));
     }
     record_tasks(election);

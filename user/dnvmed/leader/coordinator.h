@@ -50,23 +50,25 @@ std::vector<store::Write> write_offline_markers(const std::set<std::string>& nod
 ///   (rebalance/drain.h) or is no longer the best choice (ha/owner_choice.h);
 /// - runs node rebalances (rebalance/node_rebalance.h);
 /// - reinstates fenced frontends (ha/frontend_choice.h);
-/// - replaces lost members (rebalance/auto_rebuild.h);
+/// - replaces lost and failing members (rebalance/auto_rebuild.h);
+/// - gives checksums to older members (rebalance/conversion.h);
 /// - stores the progress and the results of tasks (tasks/recorder.h).
 class Coordinator {
   public:
     /// The leadership is bound to the lease of @p registration. @p replaces_owners enables
     /// automatic failover. A node that has been offline for @p offline counts as lost without
-    /// further evidence; 0 disables this rule.
+    /// further evidence; 0 disables this rule. For @p converts_all, see conversion_steps().
     Coordinator(store::Store& store, Registration& registration, std::string node,
                 bool replaces_owners, OwnerChoice choice, std::chrono::seconds offline,
-                AutoRebuild auto_rebuild)
+                AutoRebuild auto_rebuild, bool converts_all)
         : store_(store),
           registration_(registration),
           node_(std::move(node)),
           replaces_owners_(replaces_owners),
           offline_(offline),
           choice_(std::move(choice)),
-          auto_rebuild_(std::move(auto_rebuild)) {}
+          auto_rebuild_(std::move(auto_rebuild)),
+          converts_all_(converts_all) {}
     Coordinator(const Coordinator&) = delete;
     Coordinator& operator=(const Coordinator&) = delete;
     /// Resigns the leadership.
@@ -112,6 +114,7 @@ class Coordinator {
     std::chrono::steady_clock::time_point next_survey_;
     OwnerChoice choice_;
     AutoRebuild auto_rebuild_;
+    const bool converts_all_;
     HostSteering steering_;
     FrontendChoice frontends_;
     TaskRecorder tasks_{store_};

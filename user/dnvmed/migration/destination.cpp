@@ -11,6 +11,7 @@
 #include "migration/ending.h"
 #include "model/attachments.h"
 #include "model/cluster_keys.h"
+#include "model/feature_level.h"
 #include "model/find_uuid.h"
 #include "model/migration.h"
 #include "model/moves.h"
@@ -178,6 +179,9 @@ Result<VolumeDesign> design_arriving(const Context& context,
                                      const v1::CreateVolumeRequest& layout) {
     v1::VolumeSpec spec = spec_in(layout);
     spec.clear_lease_ms();
+    if (model::feature_level(context.cluster.self) < model::kChecksumLevel) {
+        spec.clear_checksums();
+    }
     auto design = design_volume(context, layout.name(), spec);
     if (!design || !layout.has_lease_ms() || !model::has_lease(design->volumes.front())) {
         return design;

@@ -48,9 +48,8 @@ constexpr Metric kDiskProvisioned{
 constexpr Metric kDiskAllocated{"disk_allocated_bytes",
                                 "Space that is reserved for the members on the disk."};
 constexpr Metric kDiskUsed{"disk_used_bytes", "Allocated space on the disk that holds data."};
-constexpr Metric kDiskDamaged{
-    "disk_damaged_blocks",
-    "Blocks of 4 KiB that checksums have found damaged on the disk since it was added."};
+constexpr Metric kDiskDamaged{"disk_damaged_blocks",
+                              "Blocks of 4 KiB that checksums have found damaged on the disk."};
 constexpr Metric kVolumeHealth{"volume_health",
                                "Health of the volume, in the health label; always 1."};
 constexpr Metric kVolumeSize{"volume_size_bytes", "Size of the volume."};

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/size.h"
+#include "model/disk_damage.h"
 #include "model/feature_level.h"
 #include "model/sectors.h"
 #include "operations/completion.h"
@@ -102,12 +103,16 @@ Result<Intent> set_disk(const Context& context, const v1::SetLabelsRequest& requ
     if (!disk) {
         return pass(disk.error());
     }
-    if (request.labels().empty() && request.remove().empty() && !request.accept_old_contents()) {
+    if (request.labels().empty() && request.remove().empty() && !request.accept_old_contents() &&
+        !request.clear_errors()) {
         return fail(Code::invalid, "nothing to change: specify labels to set or to remove");
     }
     if (auto accepted = request.accept_old_contents() ? accept_contents(context, *disk) : Status();
         !accepted) {
         return pass(accepted.error());
+    }
+    if (request.clear_errors()) {
+        model::clear_damage(*disk);
     }
     const std::string of = fmt::format("disk '{}'", disk->name());
     if (auto changed =
@@ -118,6 +123,9 @@ Result<Intent> set_disk(const Context& context, const v1::SetLabelsRequest& requ
     Intent intent;
     intent.what =
         (request.accept_old_contents() ? "accept the old contents of " : "set labels of ") + of;
+    if (request.clear_errors()) {
+        intent.what = "clear the errors of " + of;
+    }
     intent.edits = {*disk};
     intent.finish = show(*disk);
     return intent;

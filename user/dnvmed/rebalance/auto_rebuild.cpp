@@ -9,7 +9,9 @@
 
 #include "base/unix_time.h"
 #include "health/node_status.h"
+#include "model/disk_damage.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
@@ -60,6 +62,24 @@ std::optional<plan::MemberNumber> find_lost_member(const model::Topology& topolo
     return std::nullopt;
 }
 
+/// The first member that satisfies @p is_due, in a leg that otherwise needs no change.
+template <class Predicate>
+std::optional<plan::MemberNumber> find_failing_member(const MoveConditions& conditions,
+                                                      const v1::Volume& volume,
+                                                      const Predicate& is_due) {
+    for (int leg = 0; leg < volume.legs_size(); ++leg) {
+        const auto& members = volume.legs(leg).members();
+        for (int i = 0; i < members.size(); ++i) {
+            const plan::MemberNumber number{.leg = leg, .member = i};
+            if (is_due(members[i]) && !volume.placement().pinned() &&
+                conditions.allow(volume, number)) {
+                return number;
+            }
+        }
+    }
+    return std::nullopt;
+}
+
 /// Names of the disks on which the replacement would put more members of the leg into one failure
 /// domain than any has now. @p domain_of maps the name of a node to its domain.
 template <class DomainOf>
@@ -80,24 +100,72 @@ std::set<std::string> crowded_disks(const model::Cluster& cluster, const model::
     return crowded;
 }
 
-Result<Step> replace_lost_member(const model::Cluster& cluster, v1::Volume volume,
-                                 plan::MemberNumber number, std::set<std::string> excluded) {
+/// An only copy stays on its node if possible, and otherwise in its site. A replica cannot leave
+/// its node.
+Result<v1::LogicalDisk> place_only_copy(const model::Cluster& cluster, const v1::Volume& volume,
+                                        plan::MemberNumber number, std::set<std::string> excluded) {
+    const model::Topology topology(cluster);
+    const std::string node = topology.node_of(volume.legs(number.leg).members(number.member));
+    std::set<std::string> other_nodes = excluded;
+    for (const auto& [name, disk] : cluster.disks) {
+        if (disk.node() != node) {
+            other_nodes.insert(name);
+        }
+        if (topology.site_of(disk.node()) != topology.site_of(node)) {
+            excluded.insert(name);
+        }
+    }
+    auto placed = plan::place_member(cluster, volume, number, other_nodes, unix_now());
+    return placed || volume.has_replica()
+               ? placed
+               : plan::place_member(cluster, volume, number, excluded, unix_now());
+}
+
+/// Drops a successor that waits on a disk for which @p is_bad holds, if the leader has chosen it.
+/// The member then gets another one.
+template <class IsBad, class IsFailing>
+std::optional<Step> drop_stuck_successor(const v1::Volume& volume, const IsBad& is_bad,
+                                         const IsFailing& is_failing) {
+    for (int i = 0; i < volume.legs_size(); ++i) {
+        for (int j = 0; j < volume.legs(i).members_size(); ++j) {
+            const v1::LogicalDisk& member = volume.legs(i).members(j);
+            if (member.successor().sync() == v1::LogicalDisk::STALE && is_bad(member.successor()) &&
+                (model::is_converting(member) || is_failing(member))) {
+                Step step{.volume = volume,
+                          .words = {fmt::format("the move of member {}.{} of volume {} is undone",
+                                                i, j, volume.name())}};
+                step.volume.mutable_legs(i)->mutable_members(j)->clear_successor();
+                return step;
+            }
+        }
+    }
+    return std::nullopt;
+}
+
+/// An in-sync member of a failing disk stays in use until it has been copied.
+Result<Step> replace_member(const model::Cluster& cluster, v1::Volume volume,
+                            plan::MemberNumber number, bool is_lost,
+                            std::set<std::string> excluded) {
     const model::Topology topology(cluster);
     const v1::Leg& leg = volume.legs(number.leg);
+    const v1::LogicalDisk& old = leg.members(number.member);
     excluded.merge(crowded_disks(cluster, topology, leg, number.member,
                                  [](const std::string& node) { return node; }));
     excluded.merge(crowded_disks(cluster, topology, leg, number.member,
                                  [&](const std::string& node) { return topology.site_of(node); }));
-    auto placed = plan::place_member(cluster, volume, number, excluded, unix_now());
+    auto placed = model::has_raid(volume.redundancy())
+                      ? plan::place_member(cluster, volume, number, excluded, unix_now())
+                      : place_only_copy(cluster, volume, number, excluded);
     if (!placed) {
         return pass(placed.error());
     }
+    const bool copies = !is_lost && old.sync() == v1::LogicalDisk::IN_SYNC;
     const std::string message =
-        fmt::format("{} is lost: member {}.{} of volume {} is rebuilt on {}",
-                    topology.where(leg.members(number.member)), number.leg, number.member,
-                    volume.name(), topology.where(*placed));
+        fmt::format("{} is {}: member {}.{} of volume {} {} {}", topology.where(old),
+                    is_lost ? "lost" : "failing", number.leg, number.member, volume.name(),
+                    copies ? "moves to" : "is rebuilt on", topology.where(*placed));
     const std::string first_node = topology.node_of(volume, 0);
-    plan::replace_member(volume, number, std::move(*placed));
+    (copies ? plan::move_member : plan::replace_member)(volume, number, std::move(*placed));
     model::settle(cluster, volume, first_node);
     return Step{.volume = std::move(volume), .words = {message}, .rebuilds = true};
 }
@@ -167,7 +235,8 @@ std::vector<Step> AutoRebuild::steps(const model::Cluster& recorded,
     if (auto step = complete_member(recorded, now)) {
         return {*std::move(step)};
     }
-    if (overdue.empty()) {
+    const bool has_failing = delay_.count() != 0 && !model::failing_disks(recorded).empty();
+    if (overdue.empty() && !has_failing) {
         return {};
     }
     const auto is_due = [&](const v1::LogicalDisk& member) {
@@ -176,24 +245,43 @@ std::vector<Step> AutoRebuild::steps(const model::Cluster& recorded,
                !retry_at_.contains(member.uuid());
     };
     const model::Topology topology(recorded);
+    const auto is_failing = [&](const v1::LogicalDisk& member) {
+        return model::any_disk(member,
+                               [&](const std::string& uuid) {
+                                   return topology.disk(uuid) != nullptr &&
+                                          topology.disk(uuid)->failing();
+                               }) &&
+               !retry_at_.contains(member.uuid());
+    };
+    const auto is_bad = [&](const v1::LogicalDisk& member) {
+        return is_due(member) || is_failing(member);
+    };
+    const MoveConditions conditions(recorded, statuses);
     model::Cluster cluster = recorded;
     std::vector<Step> found;
     // Failed attempts also count toward the limit, because failovers wait for this thread.
     int attempts = kMostRebuilds - count_rebuilds(recorded, statuses);
     for (const auto& [name, volume] : model::base_volumes(recorded)) {
+        if (auto step = drop_stuck_successor(volume, is_bad, is_failing)) {
+            found.push_back(*std::move(step));
+            continue;
+        }
         const auto lost = needs_rebuild(topology, statuses, volume)
                               ? find_lost_member(topology, volume, unusable, is_due)
                               : std::nullopt;
-        if (!lost || attempts-- <= 0) {
+        const auto number =
+            lost || !has_failing ? lost : find_failing_member(conditions, volume, is_failing);
+        if (!number || attempts-- <= 0) {
             continue;
         }
-        if (auto step = replace_lost_member(cluster, volume, *lost, unusable)) {
+        if (auto step = replace_member(cluster, volume, *number, lost.has_value(), unusable)) {
             cluster.volumes.at(name) = step->volume;
             found.push_back(std::move(*step));
         } else {
-            spdlog::warn("cannot replace a lost member of volume {}: {}", name,
-                         step.error().message());
-            retry_at_[volume.legs(lost->leg).members(lost->member).uuid()] = now + kPlacementRetry;
+            spdlog::warn("cannot replace a {} member of volume {}: {}", lost ? "lost" : "failing",
+                         name, step.error().message());
+            retry_at_[volume.legs(number->leg).members(number->member).uuid()] =
+                now + kPlacementRetry;
         }
     }
     return found;

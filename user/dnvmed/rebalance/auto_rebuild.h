@@ -12,9 +12,9 @@
 
 namespace dnvme::daemon {
 
-/// Replaces the members on disks that have been lost for a long time, as `disk replace` would. A
-/// disk is lost while it is missing or failed, or while its node is offline. The rules are in
-/// Documentation/admin-guide/health-checks.md.
+/// Replaces the members on disks that are failing or have been lost for a long time, as `disk
+/// replace` would. A disk is lost while it is missing or failed, or while its node is offline. The
+/// rules are in Documentation/admin-guide/health-checks.md.
 ///
 /// Time is measured on the leader's monotonic clock, so a new leader starts the delay again.
 /// Not thread-safe.

@@ -24,12 +24,11 @@ std::string describe(const model::Cluster& cluster, const plan::MemberMove& move
 }
 
 Status carry_out(const model::Cluster& cluster, const plan::MemberMove& move, Step& step) {
-    const std::uint64_t bytes =
-        step.volume.legs(move.number.leg).members(move.number.member).size_bytes();
+    const v1::LogicalDisk& old = step.volume.legs(move.number.leg).members(move.number.member);
     const std::string node = model::Topology(cluster).node_of(step.volume, 0);
     plan::move_member(step.volume, move.number,
-                      plan::new_member(step.volume.legs(move.number.leg), cluster.disks.at(move.to),
-                                       move.offset_bytes, bytes, unix_now()));
+                      plan::new_member(old, cluster.disks.at(move.to), move.offset_bytes,
+                                       old.size_bytes(), unix_now()));
     step.words.push_back(describe(cluster, move));
     model::settle(cluster, step.volume, node);
     return {};

@@ -6,8 +6,11 @@
 #include "health/node_status.h"
 #include "model/leg_sets.h"
 #include "model/moves.h"
+#include "model/owner_change.h"
+#include "model/pool_repair.h"
+#include "model/replicas.h"
 #include "model/slices.h"
-#include "model/topology.h"
+#include "model/validity.h"
 
 namespace dnvme::daemon {
 
@@ -60,6 +63,29 @@ bool is_rebuild_due(const model::Cluster& cluster) {
             return std::ranges::any_of(model::LogicalDisks(leg), is_due);
         });
     });
+}
+
+bool MoveConditions::allow(const v1::Volume& volume, plan::MemberNumber number) const {
+    const v1::VolumeStatus* reported =
+        find_volume(statuses_, topology_.node_of(volume), volume.uuid());
+    if (reported == nullptr ||
+        (reported->health() != v1::HEALTH_OK && reported->health() != v1::HEALTH_DEGRADED) ||
+        volume.deleting() || volume.has_copy_of() || volume.has_growth() ||
+        (volume.has_replica() && !model::is_offered(volume)) || !model::has_served(volume) ||
+        model::is_in_repair(volume) || plan::has_scrub_findings(volume) ||
+        model::is_invalid(topology_, volume)) {
+        return false;
+    }
+    const v1::Leg& leg = volume.legs(number.leg);
+    const auto is_usable = [&](const std::string& uuid) {
+        return topology_.disk(uuid) != nullptr && !unusable_.contains(topology_.disk(uuid)->name());
+    };
+    return leg.formatted() && !model::is_moving(leg) &&
+           std::ranges::all_of(leg.members(), [&](const v1::LogicalDisk& member) {
+               return model::all_disks(member, is_usable) &&
+                      (member.sync() == v1::LogicalDisk::IN_SYNC ||
+                       &member == &leg.members(number.member));
+           });
 }
 
 }  // namespace dnvme::daemon

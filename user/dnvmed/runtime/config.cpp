@@ -155,6 +155,7 @@ const std::vector<Key>& keys() {
         {"member", "timeout_s", number(&Config::timeout_s, 0, kMaxMemberTimeout)},
         {"member", "retry_s", number(&Config::retry_s, kMinRetry, kMaxMemberTimeout)},
         {"member", "replace_after_s", number(&Config::replace_after_s, 0, 30 * kDayS)},
+        {"member", "convert", yes_or_no(&Config::convert)},
         {"failover", "automatic", yes_or_no(&Config::automatic)},
         {"failover", "failback_s", number(&Config::failback_s, 0, kDayS)},
         {"failover", "offline_s", number(&Config::offline_s, 0, kDayS)},

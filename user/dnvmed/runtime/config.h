@@ -49,6 +49,7 @@ struct Config {
     std::uint32_t timeout_s = 30;
     std::uint32_t retry_s = 600;
     std::uint32_t replace_after_s = 1800;   ///< delay of AutoRebuild; 0: never
+    bool convert = true;                    ///< older volumes get checksums without a request
     bool automatic = true;                  ///< as leader, change owners automatically
     std::uint32_t failback_s = 0;           ///< delay of automatic failback; 0: never
     std::uint32_t offline_s = 0;            ///< offline time that forces failover; 0: never

@@ -440,6 +440,10 @@ void Comparison::compare_disks() {
                    now_.statuses.online.contains(disk.node())) {
             add("disk", name, "is missing");
         }
+        if (const auto before = before_.cluster.disks.find(name);
+            disk.failing() && before != before_.cluster.disks.end() && !before->second.failing()) {
+            add("disk", name, "is failing, because it keeps damaging data");
+        }
     }
 }
 

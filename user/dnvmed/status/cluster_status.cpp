@@ -147,6 +147,7 @@ void StatusBuilder::check_volume(const v1::VolumeView& view) {
     }
     if (view.replicas().empty()) {
         add_all(damage_problems(view));
+        add_all(conversion_problems(seen_.cluster, seen_.cluster.volumes.at(view.volume().name())));
         add_all(scrub_problems(seen_.cluster, seen_.cluster.volumes.at(view.volume().name())));
     }
 }

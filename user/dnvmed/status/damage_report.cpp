@@ -9,16 +9,17 @@
 #include <fmt/ranges.h>
 
 #include "base/size.h"
+#include "model/checksums.h"
+#include "model/disk_damage.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
+#include "model/topology.h"
 #include "repair/member.h"
 #include "status/scrub_report.h"
 
 namespace dnvme::daemon {
 
 namespace {
-
-constexpr std::int64_t kDiskDamageWarningSeconds = std::int64_t{7} * 24 * 3600;
 
 std::string size_of_blocks(std::uint64_t blocks) {
     return format_size(blocks * repair::kBlockBytes);
@@ -150,15 +151,39 @@ health::Problems damage_problems(const v1::VolumeView& view) {
 }
 
 health::Problems damage_problems(const v1::Disk& disk, std::int64_t now_unix_s) {
+    if (disk.failing()) {
+        return {health::problem(
+            health::kDiskFailing, disk.name(),
+            fmt::format("it has damaged {} of data, and gets no new members: delete it when it is "
+                        "empty, or move the rest with 'dnvmectl disk replace'",
+                        size_of_blocks(disk.damaged_blocks())))};
+    }
     if (disk.damaged_blocks() == 0 ||
-        now_unix_s - disk.damaged_unix_s() > kDiskDamageWarningSeconds) {
+        now_unix_s - disk.damaged_unix_s() > model::kRecentDamageSeconds) {
         return {};
     }
     return {health::problem(
         health::kDiskDamagedBlocks, disk.name(),
-        fmt::format("checksums have revealed {} of damaged data on it: check its SMART log, and "
-                    "run 'dnvmectl disk replace' if the amount grows",
+        fmt::format("checksums have revealed {} of damaged data on it: check its SMART log",
                     size_of_blocks(disk.damaged_blocks())))};
+}
+
+health::Problems conversion_problems(const model::Cluster& cluster, const v1::Volume& volume) {
+    for (const v1::Volume* part : scrubbed_parts(cluster, volume)) {
+        for (const v1::Leg& leg : part->legs()) {
+            const auto member =
+                std::ranges::find(leg.members(), true, &v1::LogicalDisk::lacks_space_to_convert);
+            if (member != leg.members().end()) {
+                return {health::problem(
+                    health::kVolumeNotConverted, volume.name(),
+                    fmt::format("to get checksums, it needs {} on node {} while a tenth of the "
+                                "space stays free: free some space, or add a disk there",
+                                format_size(model::space_for(true, member->size_bytes())),
+                                model::Topology(cluster).node_of(*member)))};
+            }
+        }
+    }
+    return {};
 }
 
 std::vector<std::string> damage_events(const v1::Volume& before, const v1::Volume& now) {

@@ -9,6 +9,7 @@
 
 #include "base/size.h"
 #include "ha/evacuation.h"
+#include "model/checksums.h"
 #include "model/controllers.h"
 #include "model/flatten.h"
 #include "model/growth.h"
@@ -99,6 +100,7 @@ class JobFinder {
     void add(const v1::Volume& volume);
     void add_resyncs(const v1::Volume& volume, const VolumeState& state);
     void add_rebuilds(const v1::Volume& volume, const VolumeState& state);
+    void add_conversion(const v1::Volume& volume, const VolumeState& state);
     void add_resize(const v1::Volume& volume, const VolumeState& state);
     void add_preallocation(const v1::Volume& volume, const VolumeState& state);
     void add_scrub(const v1::Volume& volume);
@@ -191,6 +193,7 @@ void JobFinder::add(const v1::Volume& volume) {
     }
     add_resyncs(volume, state);
     add_rebuilds(volume, state);
+    add_conversion(volume, state);
     add_resize(volume, state);
     add_preallocation(volume, state);
     add_scrub(volume);
@@ -291,6 +294,33 @@ void JobFinder::add_rebuilds(const v1::Volume& volume, const VolumeState& state)
             }
         }
     }
+}
+
+/// The copy of each member is also a job of its own.
+void JobFinder::add_conversion(const v1::Volume& volume, const VolumeState& state) {
+    if (!model::has_checksums(volume) || !model::awaits_checksums(volume)) {
+        return;
+    }
+    std::size_t members = 0;
+    std::size_t left = 0;
+    std::size_t copied_percent = 0;
+    bool lacks_space = false;
+    for (const v1::Leg& leg : volume.legs()) {
+        members += leg.members().size();
+        for (const v1::LogicalDisk& member : leg.members()) {
+            left += member.checksums() ? 0 : 1;
+            lacks_space |= member.lacks_space_to_convert();
+            if (const auto* progress = progress_of(state, member.successor().uuid());
+                progress != nullptr && model::is_converting(member)) {
+                copied_percent += progress->percent();
+            }
+        }
+    }
+    v1::Job& job = add(v1::Job::CONVERT, "volume", volume.name(),
+                       fmt::format("{} member{} without checksums{}", left, left == 1 ? "" : "s",
+                                   lacks_space ? "; waiting for space" : ""));
+    job.set_node(topology_.node_of(volume));
+    set_share_done(job, members * kPercent, left * kPercent - copied_percent);
 }
 
 /// No job is shown for a volume that is down, because its exported size is unknown.

@@ -75,9 +75,13 @@ void add_controllers(const IndexedObservation& index, const v1::Volume& volume,
 }
 
 /// Chooses the nodes by rendezvous hashing, and drained nodes last. Their portals are used in turn,
-/// so that discovery survives the loss of a network.
+/// so that discovery survives the loss of a network. A host with digests gets none, because
+/// nvme-cli omits the digests when it reacts to a change notice.
 void add_discovery(const model::Cluster& cluster, v1::HostView& view) {
     constexpr std::size_t kDiscoveryNodes = 3;
+    if (view.host().digests()) {
+        return;
+    }
     std::map<std::tuple<bool, std::size_t, std::string>, const v1::Node*> ranked;
     for (const auto& [name, node] : cluster.nodes) {
         if (!node.portals().empty()) {

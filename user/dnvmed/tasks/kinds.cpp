@@ -178,6 +178,10 @@ std::optional<Ending> end_pool_repair(const Index& /*index*/, const Target& targ
     return ending;
 }
 
+std::optional<Ending> end_conversion(const Index& /*index*/, const Target& /*target*/) {
+    return Ending{.text = "all members have checksums"};
+}
+
 template <class Request, Result<Intent> (*Verb)(const Context&, const Request&)>
 Result<Intent> cancel_with(const Context& context, const std::string& name) {
     Request request;
@@ -238,6 +242,9 @@ constexpr std::array kTaskKinds{
     Kind{.kind = v1::Job::EXPORT, .outlives_volume = true, .end = end_transfer_task},
     Kind{.kind = v1::Job::IMPORT, .outlives_volume = true, .end = end_transfer_task},
     Kind{.kind = v1::Job::POOL_REPAIR, .end = end_pool_repair},
+    Kind{.kind = v1::Job::CONVERT,
+         .end = end_conversion,
+         .why_no_cancel = "limit it with 'dnvmectl volume set NAME --rebuild-rate RATE'"},
 };
 
 /// Null for a kind of a later release.

@@ -243,10 +243,11 @@ class Reconnection {
     }
 
     /// Skips addresses that were already unreachable, because each attempt takes seconds.
-    void connect(const Connection& connection) {
+    void connect(Connection connection) {
         if (unreachable_.contains(connection.address)) {
             return;
         }
+        connection.digests = sets_.host.host().digests();
         const Status done = round_.attempt("connect to", "connected", connection,
                                            [&] { return initiator_.connect(connection, secret_); });
         const int reason = done ? 0 : done.error().sys_errno();

@@ -97,7 +97,7 @@ std::string connect_command(const v1::Portal& portal, const std::string& subsyst
         "nvme connect -t tcp -a {} -s {} -n {} -q {} -c {} -l {}{}{}", for_shell(portal.address()),
         portal.port(), for_shell(subsystem_nqn), for_shell(host.nqn()), kReconnectSeconds,
         kLossSeconds, host.authenticates() ? fmt::format(" -S \"$(cat {})\"", kHostSecretFile) : "",
-        tls ? " --tls" : "");
+        tls ? " --tls" : (host.digests() ? " --hdr-digest --data-digest" : ""));
 }
 
 /// nvme-cli 3 has renamed the command.

@@ -34,6 +34,7 @@ struct Connection {
     std::uint32_t port = 0;
     std::string subsystem_nqn;
     bool tls = false;
+    bool digests = false;    ///< for a new connection without TLS: use header and data digests
     bool live = true;        ///< false while an existing connection is reconnecting
     std::string device{};    ///< of an existing connection, such as "nvme3"
     std::string host_nqn{};  ///< of an existing connection

@@ -397,10 +397,11 @@ class LibNvme final : public Initiator {
         return host_nqn().map([&](const std::string& nqn) {
             return fmt::format(
                 "transport=tcp,traddr={},trsvcid={},nqn={},hostnqn={}{},keep_alive_tmo={},"
-                "reconnect_delay={},ctrl_loss_tmo={}",
+                "reconnect_delay={},ctrl_loss_tmo={}{}",
                 connection.address, connection.port, connection.subsystem_nqn, nqn,
                 id.empty() ? "" : ",hostid=" + id, kKeepAliveSeconds, kReconnectSeconds,
-                is_temporary() ? kTemporaryLossSeconds : kLossSeconds);
+                is_temporary() ? kTemporaryLossSeconds : kLossSeconds,
+                connection.digests && !connection.tls ? ",hdr_digest,data_digest" : "");
         });
     }
 

@@ -253,8 +253,10 @@ void HostService::connect_discovery(const ConnectionSets& sets, Pass& pass) {
             note_error(initiator_.connect(wanted.back(), {}), pass);
         }
     }
-    for (const Connection& old : obsolete_connections(sets.present, wanted)) {
-        if (is_own(old, sets.host) && !old.live) {
+    const bool ends_all = sets.host.host().digests();
+    for (const Connection& old :
+         ends_all ? sets.present : obsolete_connections(sets.present, wanted)) {
+        if (is_own(old, sets.host) && (ends_all ? old.subsystem_nqn == kDiscoveryNqn : !old.live)) {
             disconnect(old, pass);
         }
     }

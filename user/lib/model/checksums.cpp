@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "model/checksums.h"
 
+#include <algorithm>
+
 #include <linux/dm-dnvme-member.h>
 
 #include "base/uuid.h"
 #include "model/layout.h"
+#include "model/multi_active.h"
 
 namespace dnvme::model {
 
@@ -14,6 +17,25 @@ constexpr std::uint64_t kGroupMetadata = DNVME_MEMBER_EXTENT;
 constexpr std::uint64_t kGroupData = kGroupMetadata * DNVME_MEMBER_GROUP_EXTENTS;
 
 }  // namespace
+
+bool awaits_checksums(const v1::Volume& volume) {
+    return !is_multi_active(volume) && std::ranges::any_of(volume.legs(), [](const v1::Leg& leg) {
+        return (!leg.has_checksums() || leg.checksums()) &&
+               !std::ranges::all_of(leg.members(), &v1::LogicalDisk::checksums);
+    });
+}
+
+/// The time of the first scrub depends on the uuid, so that the scrubs of volumes that were created
+/// together do not coincide.
+void schedule_default_scrubs(v1::Volume& volume, std::int64_t now_unix_s) {
+    constexpr std::uint32_t kInterval = 30 * 24 * 3600;
+    if (volume.scrub().interval_s() != 0)
+        return;
+    const auto advance =
+        static_cast<std::int64_t>(std::hash<std::string>()(volume.uuid()) % (kInterval / 2));
+    volume.mutable_scrub()->set_interval_s(kInterval);
+    volume.mutable_scrub()->set_next_unix_s(now_unix_s + kInterval - advance);
+}
 
 std::uint64_t space_for(bool checksums, std::uint64_t data_bytes) {
     return data_bytes + (checksums ? divide_up(data_bytes, kGroupData) * kGroupMetadata : 0);

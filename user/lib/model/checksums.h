@@ -11,10 +11,16 @@
 /// Pure.
 namespace dnvme::model {
 
-/// Whether the new members of the volume get checksums. Precondition: it has legs.
+/// Whether the members of the volume have checksums, or their conversion has begun. Precondition:
+/// it has legs.
 inline bool has_checksums(const v1::Volume& volume) {
     return volume.legs(0).checksums();
 }
+
+/// Whether the volume has a member without checksums, although the user has not declined them.
+bool awaits_checksums(const v1::Volume& volume);
+/// Schedules a scrub every 30 days, unless the volume has a schedule.
+void schedule_default_scrubs(v1::Volume& volume, std::int64_t now_unix_s);
 
 /// The disk space that a member needs to hold @p data_bytes.
 std::uint64_t space_for(bool checksums, std::uint64_t data_bytes);

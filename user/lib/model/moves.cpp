@@ -26,4 +26,11 @@ void end_move_unfinished(v1::LogicalDisk& member) {
     member = std::move(successor);
 }
 
+void end_move_of_stale(v1::LogicalDisk& member) {
+    if (is_converting(member) && member.fault_reason() != v1::LogicalDisk::ERRORS)
+        member.clear_successor();
+    else if (member.has_successor())
+        end_move_unfinished(member);
+}
+
 }  // namespace dnvme::model

@@ -32,6 +32,14 @@ void end_move(v1::LogicalDisk& member);
 /// Replaces @p member by its successor, which must be rebuilt from the other members.
 /// Precondition: it has one.
 void end_move_unfinished(v1::LogicalDisk& member);
+/// Ends the move, if any, of a member that has just become stale. A move to another place is
+/// completed by a rebuild. A conversion is undone unless the member has errors, because its
+/// successor is on the same node and the member needs only the writes that it misses.
+void end_move_of_stale(v1::LogicalDisk& member);
+/// Whether the successor of @p member only gives it checksums.
+inline bool is_converting(const v1::LogicalDisk& member) {
+    return !member.checksums() && member.successor().checksums();
+}
 
 /// Visits each member of a leg, and after it its successor.
 class LogicalDiskIterator {

@@ -114,9 +114,7 @@ Verdict settle_members(v1::Leg& leg, v1::Redundancy redundancy,
         if (is_in_sync(member) && !kept[i]) {
             member.set_sync(v1::LogicalDisk::STALE);
             member.set_fault_reason(v1::LogicalDisk::ABSENT);
-            if (member.has_successor()) {
-                model::end_move_unfinished(member);
-            }
+            model::end_move_of_stale(member);
             verdict.notes.push_back(
                 fmt::format("the member on {} may have missed writes, and is recorded as stale",
                             evidence[i].disk_name));

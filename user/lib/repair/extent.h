@@ -20,7 +20,7 @@ namespace dnvme::repair {
 
 /// One member of the leg.
 struct Source {
-    MemberIo* io = nullptr;  ///< null if it is not in the array, or has no checksums
+    MemberIo* io = nullptr;  ///< null if it is not in the array
     /// md relies on the data of the member before this offset. 0 for a stale member.
     std::uint64_t valid_bytes = 0;
 };

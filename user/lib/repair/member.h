@@ -62,8 +62,8 @@ class MemberIo {
     virtual Result<std::optional<std::uint64_t>> next_unchecked(std::uint64_t extent) = 0;
 };
 
-/// Opens the member with checksums that has the device number @p number ("major:minor"). Errors:
-/// not_found, invalid (the device has no windows).
+/// Opens the member with the device number @p number ("major:minor"). A member without checksums
+/// can only be a source of repairs. Errors: not_found.
 Result<std::unique_ptr<MemberIo>> open_member(const std::string& number);
 
 }  // namespace dnvme::repair

@@ -44,7 +44,7 @@ bool Allocator::suits(const v1::Volume& volume, const v1::Leg& leg, const v1::Di
     const auto is_there = [&](const v1::LogicalDisk& one) {
         return model::is_on(one, disk.uuid());
     };
-    return !volume.placement().pinned() && !excluded_.contains(disk.name()) &&
+    return !volume.placement().pinned() && !excluded_.contains(disk.name()) && !disk.failing() &&
            !cluster_.missing_disks.contains(disk.uuid()) &&
            !cluster_.unusable_disks.contains(disk.uuid()) &&
            model::sector_of(disk) <= model::sector_of(leg) &&

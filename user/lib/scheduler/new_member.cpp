@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/uuid.h"
+#include "model/disk_damage.h"
 #include "model/moves.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
@@ -59,7 +60,8 @@ Result<v1::LogicalDisk> place_in_slices(const model::Cluster& cluster, const v1:
             others.absent.insert(name);
     }
     return place_one(cluster, wanted, others).and_then([&](const placement::Member& first) {
-        v1::LogicalDisk member = new_member(leg, cluster.disks.at(first.disk), 0, 0, now_unix_s);
+        v1::LogicalDisk member =
+            new_member(leg.members(number.member), cluster.disks.at(first.disk), 0, 0, now_unix_s);
         return allocator.allocate(volume, leg, member, bytes).map([&] { return member; });
     });
 }
@@ -88,14 +90,15 @@ void move_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk succes
         std::move(successor);
 }
 
-v1::LogicalDisk new_member(const v1::Leg& leg, const v1::Disk& disk, std::uint64_t offset_bytes,
-                           std::uint64_t size_bytes, std::int64_t now_unix_s) {
+v1::LogicalDisk new_member(const v1::LogicalDisk& old, const v1::Disk& disk,
+                           std::uint64_t offset_bytes, std::uint64_t size_bytes,
+                           std::int64_t now_unix_s) {
     v1::LogicalDisk member;
     member.set_uuid(make_uuid());
     member.set_disk_uuid(disk.uuid());
     member.set_offset_bytes(offset_bytes);
     member.set_size_bytes(size_bytes);
-    member.set_checksums(leg.checksums());
+    member.set_checksums(old.checksums());
     member.set_sync(v1::LogicalDisk::STALE);
     member.set_partial(true);
     member.set_sync_since_unix_s(now_unix_s);
@@ -108,16 +111,18 @@ Result<v1::LogicalDisk> place_member(const model::Cluster& cluster, const v1::Vo
     const auto shape = model::shape_of(volume);
     if (!shape)
         return pass(shape.error());
-    const std::uint64_t bytes = volume.legs(number.leg).members(number.member).size_bytes();
+    const v1::LogicalDisk& old = volume.legs(number.leg).members(number.member);
+    const std::uint64_t bytes = old.size_bytes();
     LegsWanted wanted{.shape = *shape, .layout = {}, .rules = volume.placement(), .pins = {}};
     wanted.layout.member = bytes;
     wanted.sector_bytes = model::sector_of(volume);
     placement::Others others = others_of(cluster, volume, number);
     others.absent.insert(absent.begin(), absent.end());
+    others.absent.merge(model::failing_disks(cluster));
     const auto placed = place_one(cluster, wanted, others);
     if (placed)
-        return new_member(volume.legs(number.leg), cluster.disks.at(placed->disk),
-                          placed->offset_bytes, bytes, now_unix_s);
+        return new_member(old, cluster.disks.at(placed->disk), placed->offset_bytes, bytes,
+                          now_unix_s);
     auto sliced = place_in_slices(cluster, volume, number, wanted, others, now_unix_s);
     return sliced ? sliced : pass(placed.error());
 }

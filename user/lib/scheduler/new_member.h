@@ -24,10 +24,11 @@ bool can_do_without(const v1::Volume& volume, const v1::Leg& leg, const std::str
 /// none is replaced unless the operator names it.
 bool has_scrub_findings(const v1::Volume& volume);
 
-/// Creates an empty, stale member. It has a new uuid, so the data of the old member is ignored if
-/// that member returns (invariant 4).
-v1::LogicalDisk new_member(const v1::Leg& leg, const v1::Disk& disk, std::uint64_t offset_bytes,
-                           std::uint64_t size_bytes, std::int64_t now_unix_s);
+/// Creates an empty, stale member with the format of @p old. It has a new uuid, so the data of the
+/// old member is ignored if that member returns (invariant 4).
+v1::LogicalDisk new_member(const v1::LogicalDisk& old, const v1::Disk& disk,
+                           std::uint64_t offset_bytes, std::uint64_t size_bytes,
+                           std::int64_t now_unix_s);
 
 /// Identifies a member by its indices within a volume.
 struct MemberNumber {
@@ -42,7 +43,8 @@ void move_member(v1::Volume& volume, MemberNumber number, v1::LogicalDisk succes
 
 /// Creates a replacement for the member @p number, placed according to the volume's rules and the
 /// failure domains. It gets several slices if no free extent is large enough. @p cluster must
-/// contain the volume. @p absent names disks that must not be used. Errors: as
+/// contain the volume. @p absent names disks that must not be used, in addition to the
+/// failing ones. Errors: as
 /// placement::place_one().
 Result<v1::LogicalDisk> place_member(const model::Cluster& cluster, const v1::Volume& volume,
                                      MemberNumber number, const std::set<std::string>& absent,

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 
+#include "model/disk_damage.h"
 #include "model/leg_sets.h"
 #include "model/moves.h"
 #include "model/owner_change.h"
@@ -112,8 +113,9 @@ class Legs {
 
 Result<std::vector<MemberMove>> rebalance_node(const model::Cluster& recorded,
                                                const std::string& node,
-                                               const std::set<std::string>& absent,
+                                               std::set<std::string> absent,
                                                std::uint32_t max_moves) {
+    absent.merge(model::failing_disks(recorded));
     const model::Cluster cluster = with_moves_ended(recorded, node);
     const auto inventory = build_inventory(cluster, absent);
     if (!inventory)

@@ -28,7 +28,7 @@ struct MemberMove {
 /// node), those of build_inventory().
 Result<std::vector<MemberMove>> rebalance_node(const model::Cluster& cluster,
                                                const std::string& node,
-                                               const std::set<std::string>& absent,
+                                               std::set<std::string> absent,
                                                std::uint32_t max_moves);
 
 }  // namespace dnvme::plan

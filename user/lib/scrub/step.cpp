@@ -63,6 +63,12 @@ struct Content {
     std::vector<bool> unreadable;  ///< for each block
 };
 
+/// The allocations of a pool from block `from` on.
+struct Lookup {
+    std::uint64_t from = 0;
+    Allocations found;
+};
+
 using Reports = std::vector<std::optional<repair::Report>>;
 
 /// An extent without data costs only a round trip. This is its share of the rate limit.
@@ -133,6 +139,8 @@ class LegScan {
     Status scan();
     Status scan_checksums();
     Status compare_checksums(const Reports& reports, std::uint64_t offset);
+    Status check_if_used(std::uint64_t array_offset);
+    Result<bool> is_used(bool is_data, std::uint64_t block);
     Status scan_stripes();
     Status scan_pool();
     Status scan_allocations(const Allocations& allocations);
@@ -157,6 +165,8 @@ class LegScan {
     std::vector<std::uint64_t> read_bytes_;  ///< by member
     std::vector<Suspect> suspects_;
     repair::Outcome repairs_;
+    std::optional<Lookup> data_lookup_;
+    std::optional<Lookup> metadata_lookup_;
 };
 
 Status LegScan::scan() {
@@ -212,20 +222,48 @@ Status LegScan::compare_checksums(const Reports& reports, std::uint64_t offset) 
     for (std::size_t first = 0; first < reports.size(); first += group) {
         if (!checksums_differ(shape, std::span(reports).subspan(first, group), offset))
             continue;
-        Extent chunk{.first_member = first,
-                     .members = group,
-                     .offset = offset,
-                     .size = kRaidChunk,
-                     .metadata_block = {}};
-        if (!model::has_parity(step_.redundancy)) {
-            if (const auto in_data = model::offset_in(
-                    areas_.data, repair::array_offset(shape, first, offset).value()))
-                chunk.data_block = *in_data / step_.leg.pool_block_bytes();
-        }
-        if (Status checked = check(chunk); !checked)
+        const Status checked =
+            model::has_parity(step_.redundancy)
+                ? check({.members = group,
+                         .offset = offset,
+                         .size = kRaidChunk,
+                         .metadata_block = {}})
+                : check_if_used(repair::array_offset(shape, first, offset).value());
+        if (!checked)
             return checked;
     }
     return {};
+}
+
+/// Compares the copies of the chunk at this offset of the array. In a converted mirror, they differ
+/// wherever the pool has allocated nothing.
+Status LegScan::check_if_used(std::uint64_t array_offset) {
+    for (const bool is_data : {false, true}) {
+        const auto start = model::offset_in(is_data ? areas_.data : areas_.metadata, array_offset);
+        const std::uint64_t unit = is_data ? step_.leg.pool_block_bytes() : kBlock;
+        for (std::uint64_t at = 0; start && at < kRaidChunk; at += unit) {
+            Status done = is_used(is_data, (*start + at) / unit).and_then([&](bool used) {
+                return used ? pool_extent(is_data, *start + at)
+                                  .and_then(std::bind_front(&LegScan::check, this))
+                            : Status();
+            });
+            if (!done)
+                return done;
+        }
+    }
+    return {};
+}
+
+Result<bool> LegScan::is_used(bool is_data, std::uint64_t block) {
+    std::optional<Lookup>& last = is_data ? data_lookup_ : metadata_lookup_;
+    if (!last || block < last->from || block >= last->found.next.value_or(UINT64_MAX)) {
+        const ReadMetadata read = std::bind_front(&LegScan::read_metadata, this);
+        auto found = is_data ? used_data(read, block) : used_metadata(read, block);
+        if (!found)
+            return pass(found.error());
+        last = {.from = block, .found = *std::move(found)};
+    }
+    return std::ranges::binary_search(last->found.blocks, block);
 }
 
 /// Parity covers unallocated blocks too, and a rebuild depends on them, so all stripes count.

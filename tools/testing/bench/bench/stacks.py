@@ -74,6 +74,7 @@ class Bench:
         self.machine, self.fraction = machine, fraction
         self.node = StorageNode(machine)
         self.disks: list[str] = []
+        self.host_options = ""  # of `host create`
         self.run("modprobe -a dm-raid dm-thin-pool")
 
     def run(self, command: str | list[str]) -> str:
@@ -197,7 +198,7 @@ class Bench:
 
     def _attach(self) -> str:
         host, ctl = Host(self.machine), self.node.ctl
-        ctl(f"host create host1 --nqn {host.nqn} --authenticate")
+        ctl(f"host create host1 --nqn {host.nqn} --authenticate {self.host_options}")
         give_keys(self.machine, ctl("host secret host1").stdout,
                   ctl("host secret host1 --tls").stdout)
         commands = ctl("volume attach v1 host1").stdout.splitlines()
@@ -262,6 +263,17 @@ def count_encrypted(bench: Bench, stack: str) -> Iterator[Cost]:
             yield from bench.count("encrypted", f"{stack}, {name}", device, workloads.SHORT)
 
 
+def count_checksums(bench: Bench, stack: str) -> Iterator[Cost]:
+    loads = [workloads.FIRST_32, *workloads.SHORT]
+    for name, options, digests in (("no checksums", "--no-checksums", False),
+                                   ("checksums", "", False), ("checksums, digests", "", True)):
+        bench.host_options = "--digests" if digests else ""
+        with bench.stack(stack, LARGE_MIB, remote=True, options=options, as_host=True) as device:
+            yield from bench.count("checksums", f"{stack}, {name}", device, loads)
+            bench.run(f"nvme disconnect -n $(cat /sys/block/{Path(device).name}/device/subsysnqn)")
+    bench.host_options = ""
+
+
 def count_tls(bench: Bench, stack: str) -> Iterator[Cost]:
     bench.run("modprobe -a aesni-intel tls")
     start_tlshd(bench.machine)
@@ -307,6 +319,7 @@ PARTS = {
     "tcp": Part("Mirror with one member over NVMe/TCP", STACKS, count_tcp),
     "preallocated": Part("Preallocated mirror", (DNVME,), count_preallocated),
     "encrypted": Part("Mirror with and without encryption", (DNVME,), count_encrypted),
+    "checksums": Part("Host over NVMe/TCP with and without checksums", (DNVME,), count_checksums),
     "tls": Part("Host over NVMe/TCP with and without TLS", (DNVME,), count_tls, "trixie"),
     "lease": Part("Reads with a lease", (DNVME,), count_lease),
     "regions": Part("Bitmap region sizes", (RAID,), count_regions),

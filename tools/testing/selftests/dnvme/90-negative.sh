@@ -27,5 +27,6 @@ without exclusion 43-copy.sh "the write was not overwritten"
 without checksum 44-checksums.sh "a changed block and a misdirected write are errors"
 without mark 45-checksums-power-cut.sh "no power cut causes a false error"
 without state 45-checksums-power-cut.sh "each sector has its acknowledged"
+without stable 47-checksums-digests.sh "no digest is wrong"
 ! suspend_keeps_order || without order 10-standby.sh "the writes were issued in order of arrival"
 end_negative

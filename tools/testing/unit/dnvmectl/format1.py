@@ -47,7 +47,8 @@ def reserved_ports() -> Iterator[None]:
 
 @contextmanager
 def stopped_nodes(programs: Path, count: int, archive: Path | None = None) -> Iterator[list[Node]]:
-    """Nodes in a temporary directory, into which the archive is unpacked."""
+    """Nodes in a temporary directory, into which the archive is unpacked. Its volumes are not
+    converted, because that would change their members."""
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="dnvme-")))
         nodes = [Node(programs, directory, number + 1, ADDRESS, FIRST_PORT + 3 * number)
@@ -56,7 +57,8 @@ def stopped_nodes(programs: Path, count: int, archive: Path | None = None) -> It
             subprocess.run(["tar", "--no-same-owner", "-xf", archive, "-C", directory], check=True)
         for node in nodes:
             stack.callback(node.close)
-            node.config.write_text(CONFIG.format(node.directory))
+            config = CONFIG.replace("[member]", "[member]\nconvert = false") if archive else CONFIG
+            node.config.write_text(config.format(node.directory))
         yield nodes
 
 

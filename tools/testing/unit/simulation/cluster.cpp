@@ -12,6 +12,7 @@
 #include "base/unix_time.h"
 #include "data_path.h"
 #include "ha/failover.h"
+#include "healing/recorder.h"
 #include "health/node_status.h"
 #include "keys/key_ring.h"
 #include "later_release.h"
@@ -19,8 +20,11 @@
 #include "model/feature_level.h"
 #include "model/flatten.h"
 #include "model/leg_sets.h"
+#include "model/moves.h"
 #include "model/topology.h"
 #include "operations/snapshot/flatten.h"
+#include "rebalance/auto_rebuild.h"
+#include "rebalance/conversion.h"
 #include "rebalance/drain.h"
 #include "requests.h"
 #include "store/codec.h"
@@ -267,6 +271,21 @@ void Cluster::raise_feature_level() {
     must(store::Change(loaded).put(self).commit(*store_));
 }
 
+void Cluster::record_repairs(std::uint64_t blocks) {
+    const std::set<std::string> repaired = std::exchange(network.repaired, {});
+    for (const auto& [name, volume] : records().volumes) {
+        for (const v1::Leg& leg : volume.legs()) {
+            daemon::DamageReport report{.volume_uuid = volume.uuid(), .leg_uuid = leg.uuid()};
+            for (const v1::LogicalDisk& member : leg.members()) {
+                if (model::is_base(volume) && repaired.contains(member.uuid()))
+                    report.outcome.repaired[member.disk_uuid()] = blocks;
+            }
+            if (!report.is_empty())
+                must(daemon::save_damage(*store_, report));
+        }
+    }
+}
+
 model::Cluster Cluster::records() const {
     return store::load(*store_).value().cluster;
 }
@@ -325,7 +344,13 @@ bool Cluster::lead() {
         return true;
     }
     if (volumes.empty()) {
-        const std::vector<daemon::Step> steps = daemon::next_steps(loaded.cluster, loaded.statuses);
+        std::vector<daemon::Step> steps = daemon::next_steps(loaded.cluster, loaded.statuses);
+        // A new object has seen no disk lost for its delay, so it only empties failing disks.
+        if (steps.empty() && does_upkeep)
+            steps = daemon::AutoRebuild(std::chrono::seconds(1))
+                        .steps(loaded.cluster, loaded.statuses, now_);
+        if (steps.empty() && does_upkeep)
+            steps = daemon::conversion_steps(loaded.cluster, loaded.statuses);
         for (const daemon::Step& step : steps)
             spdlog::info("* leader: {}", fmt::join(step.words, "; "));
         volumes = daemon::make_batch(loaded.cluster, steps).volumes;
@@ -386,13 +411,13 @@ void Cluster::let_time_pass() {
         v1::Volume volume = recorded;
         bool has_changed = false;
         for (v1::Leg& leg : *volume.mutable_legs()) {
-            for (v1::LogicalDisk& member : *leg.mutable_members()) {
+            model::change_logical_disks(leg, [&](v1::LogicalDisk& member) {
                 if (member.fault_reason() != v1::LogicalDisk::ERRORS ||
                     member.sync_since_unix_s() == 0)
-                    continue;
+                    return;
                 member.set_sync_since_unix_s(0);
                 has_changed = true;
-            }
+            });
         }
         if (has_changed)
             record(loaded, {volume});

@@ -86,9 +86,13 @@ class Cluster {
     void let_time_pass();
     /// The cluster starts at level 1.
     void raise_feature_level();
+    /// Counts the repairs so far in the records of their disks, as @p blocks each.
+    void record_repairs(std::uint64_t blocks);
     /// Makes the resumed attempts of flattens overdue.
     void age_attempts();
 
+    /// The leader also converts volumes to checksums, and empties failing disks.
+    bool does_upkeep = false;
     Network network;
     std::map<std::string, Node> nodes;  ///< by name
 

@@ -11,6 +11,7 @@
 #include "base/words.h"
 #include "model/names.h"
 #include "model/redundancy.h"
+#include "plan/layers/checksums/checksums.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 #include "sys/dm/dm_refs.h"
@@ -64,6 +65,8 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
         return through_thin(machine, device);
     if (plan::is_kind(uuid, plan::kLegKind))
         return through_lease(machine, device);
+    if (plan::is_kind(uuid, plan::kSumsKind))
+        verify(id_of(device));
     if (plan::is_kind(uuid, plan::kGateKind) &&
         (machine.is_fenced(uuid) || device.table[0].params.find('{') == std::string::npos))
         return Fate::fails;
@@ -71,6 +74,18 @@ DataPath::Fate DataPath::send(Machine& machine, const std::string& uuid) {
                    plan::dm_devices_below(device).empty()
                ? to_disk(machine, device)
                : send_below(machine, device);
+}
+
+/// The repair itself takes no time here; see unit/repair/corruption_simulation_test.cpp.
+void DataPath::verify(const std::string& member) {
+    if (!is_of_host_ || !network_.damaged.contains(member) || sent_.member != member)
+        return;
+    if (!network_.protections.checksums)
+        return network_.ledger.note("invariant 8: a host reads corrupt data from " + member);
+    if (!has_option(*member_gate_, DNVME_OPT_REPAIR))
+        return network_.ledger.note("invariant 8: the array sees the damage of " + member);
+    network_.damaged.erase(member);
+    network_.repaired.insert(member);
 }
 
 DataPath::Fate DataPath::send_below(Machine& machine, const plan::DmDevice& device) {
@@ -100,6 +115,11 @@ DataPath::Fate DataPath::to_remote(Machine& machine, const std::string& member) 
     const auto [other, exported] = machine.other_end(connection->second);
     if (other == nullptr)
         return Fate::fails;
+    const auto has_digests = connection->second.digests && !connection->second.tls;
+    if (has_digests && member_gate_ != nullptr &&
+        other->kernel.dm.contains(plan::kSumsKind.dm_uuid(member)) &&
+        !has_option(*member_gate_, DNVME_OPT_STABLE_WRITES))
+        network_.ledger.note("a changing page can break the digests of " + member);
     if (is_of_host_)
         other->late_writes.try_emplace(connection->first, sent_);
     return enter(*other, exported->device_uuid);
@@ -183,7 +203,10 @@ DataPath::Fate DataPath::through_move(Machine& machine, plan::DmDevice& copy) {
         return plan::dm_devices_below(copy).contains(gate) ? send(machine, gate)
                                                            : to_remote(machine, sent_.member);
     };
+    // The successor only gets the write.
+    auto damage = network_.damaged.extract(logical_disk_at(copy, 1));
     const Fate successor = to_side(1);
+    network_.damaged.insert(std::move(damage));
     if (successor == Fate::done && is_of_host_)
         network_.ledger.land(sent_.member, sent_.sender);
     if (copy.copy.state != DNVME_COPY_SYNCED)
@@ -203,7 +226,9 @@ DataPath::Fate DataPath::through_member_gate(Machine& machine, plan::DmDevice& g
         return Fate::waits;
     const Sender sender{.epoch = std::stoull(gate.table[0].params), .boots = machine.boots};
     const Write above = std::exchange(sent_, {machine.member_behind(id_of(gate)), sender});
+    const plan::DmDevice* gate_above = std::exchange(member_gate_, &gate);
     const Fate fate = send_below(machine, gate);
+    member_gate_ = gate_above;
     if (fate == Fate::done && is_of_host_)
         network_.ledger.land(sent_.member, sent_.sender);
     sent_ = above;

@@ -37,6 +37,7 @@ class DataPath {
     void land_late_writes(Machine& machine);
     Fate enter(Machine& machine, const std::string& exported);
     Fate send(Machine& machine, const std::string& uuid);
+    void verify(const std::string& member);
     Fate send_below(Machine& machine, const plan::DmDevice& device);
     Fate to_disk(Machine& machine, const plan::DmDevice& gate);
     Fate to_remote(Machine& machine, const std::string& member);
@@ -57,9 +58,10 @@ class DataPath {
     bool is_of_host_ = false;
     bool is_read_only_ = false;  ///< it is a read, and changes no thin device
     Write sent_;                 ///< set by the last member gate that the I/O passed
-    bool may_fail_ = false;      ///< the only disk of a leg that has no other controller is gone
-    Ledger::Members took_;       ///< members of the current leg that the I/O reached
-    Ledger::Members rebuilt_;    ///< those in took_ that serve no reads
+    const plan::DmDevice* member_gate_ = nullptr;  ///< that gate
+    bool may_fail_ = false;    ///< the only disk of a leg that has no other controller is gone
+    Ledger::Members took_;     ///< members of the current leg that the I/O reached
+    Ledger::Members rebuilt_;  ///< those in took_ that serve no reads
     std::map<std::string, Ledger::Members> done_;  ///< by leg
 };
 

@@ -27,6 +27,7 @@ struct Protections {
     bool takeovers = true;  ///< else the leader replaces no owner
     bool mirrors = true;    ///< else a copy device writes to its source only
     bool pauses = true;     ///< else a paused frontend admits writes
+    bool checksums = true;  ///< else a member passes damaged data on
     /// Not a protection. The records have fields of a later release; see later_release.h.
     bool has_later_fields = false;
     /// Not a protection. The cluster has more volumes, and the agents make partial runs.
@@ -41,6 +42,10 @@ struct Network {
     ThinLedger thin_ledger{ledger, thins};
     std::set<std::string> started_copies;  ///< dm uuids of the copy devices of flattens
     std::set<std::string> successors;  ///< uuids of all logical disks that members have moved to
+    /// The members with a block that their disk has changed, and those whose repair is not
+    /// recorded.
+    std::set<std::string> damaged;
+    std::set<std::string> repaired;
     Protections protections;
     /// The plans of partial runs that omitted a volume, and were compared with those of full runs.
     std::size_t compared_plans = 0;

@@ -11,12 +11,16 @@
 #include "cluster.h"
 #include "data_path.h"
 #include "health/node_status.h"
+#include "model/checksums.h"
+#include "model/disk_damage.h"
 #include "model/frontends.h"
 #include "model/layout.h"
+#include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/snapshots.h"
 #include "model/topology.h"
+#include "plan/layers/checksums/checksums.h"
 #include "requests.h"
 
 namespace dnvme::lives {
@@ -79,9 +83,12 @@ class Life {
           changes_rates_(seed % 4 == 2),
           takes_snapshots_(seed % 5 == 2 || seed % 5 == 3),
           spans_disks_(seed % 7 == 3),
-          flattens_(seed % 5 == 2) {
-        if (flattens_ && seed % 13 > 2)
+          flattens_(seed % 5 == 2),
+          corrupts_(seed % 17 >= 4 && seed % 17 < 8) {
+        // The other runs with corruption begin with volumes that must be converted.
+        if ((flattens_ && seed % 13 > 2) || (corrupts_ && seed % 17 < 6))
             cluster_.raise_feature_level();
+        cluster_.does_upkeep = corrupts_;
     }
 
     Verdict live();
@@ -105,6 +112,7 @@ class Life {
     void cut_storage_links(Node& node);
     void pause(Node& node);
     void unplug(Node& node);
+    void corrupt(Node& node);
     void repair(Node& node);
     void repair_all(Node& /*node*/);
     void settle_once(Node& /*node*/) { run_all(); }
@@ -134,6 +142,7 @@ class Life {
     const bool takes_snapshots_;
     const bool spans_disks_;
     const bool flattens_;
+    const bool corrupts_;
     std::vector<Event> events_;
     bool is_interrupted_ = false;  ///< an event is running between two steps of a daemon
     std::size_t writes_ = 0;
@@ -158,6 +167,7 @@ void Life::draw_events() {
     for (const Event event : {&Life::lose_power, &Life::cut_off, &Life::cut_storage_links,
                               &Life::pause, &Life::unplug, &Life::fill})
         often(one_in(3) ? 0 : below(4), event);
+    often(corrupts_ ? 6 : 0, &Life::corrupt);
 }
 
 /// Runs a random event on a random node, with a bias toward owners.
@@ -261,6 +271,20 @@ void Life::unplug(Node& node) {
     const std::string path = fmt::format("/dev/sim{}", below(2));
     spdlog::info("* {} loses {}", node.name, path);
     node.machine.drives.unplug(path);
+}
+
+/// Damages the members with checksums on the node. At most one disk gets enough damage to fail.
+void Life::corrupt(Node& node) {
+    cluster_.raise_feature_level();
+    const bool is_severe = one_in(4) && cluster_.network.repaired.size() == 1 &&
+                           model::failing_disks(cluster_.records()).empty();
+    cluster_.record_repairs(is_severe ? model::kFailingBlocks : 1);
+    for (const auto& [uuid, device] : node.machine.kernel.dm) {
+        if (plan::is_kind(uuid, plan::kSumsKind) && one_in(2)) {
+            spdlog::info("* the disk of {} damages {}", node.name, uuid);
+            cluster_.network.damaged.insert(plan::parse_dm_uuid(uuid)->uuid);
+        }
+    }
 }
 
 void Life::repair(Node& node) {
@@ -410,6 +434,9 @@ void Life::expect_well(const v1::Volume& volume) {
                cluster_.write(owner).contains(model::namespace_of(volume)),
            "does not serve");
     expect(model::is_in_sync(volume), "is not in sync");
+    expect(!corrupts_ || !model::has_checksums(volume) ||
+               std::ranges::none_of(volume.legs(), model::is_moving),
+           "still moves a member");
     expect(model::is_over(volume), "still changes its owner");
     expect(is_fenced_frontend || !volume.has_growth(), "still grows");
     for (const auto& [name, node] : cluster_.nodes) {

@@ -91,6 +91,10 @@ TEST(Simulation, WithoutLeasesOldDataIsRead) {
     EXPECT_THAT(first_violation({.leases = false}), testing::HasSubstr("invariant 5"));
 }
 
+TEST(Simulation, WithoutChecksumsCorruptDataIsRead) {
+    EXPECT_THAT(first_violation({.checksums = false}), testing::HasSubstr("reads corrupt data"));
+}
+
 TEST(Simulation, WithoutALeaderAVolumeIsLostWithItsNode) {
     EXPECT_THAT(first_violation({.takeovers = false}), testing::HasSubstr("nobody serves"));
 }

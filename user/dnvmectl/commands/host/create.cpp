@@ -12,6 +12,7 @@ struct HostCreateOptions {
     std::string name;
     std::string nqn;
     std::optional<bool> authenticate;
+    bool digests = false;
     bool dry_run = false;
 };
 
@@ -20,6 +21,7 @@ Status create(Session& session, const HostCreateOptions& arguments) {
     request.set_name(arguments.name);
     request.set_nqn(arguments.nqn);
     request.set_authenticate(arguments.authenticate.value_or(false));
+    request.set_digests(arguments.digests);
     request.set_dry_run(arguments.dry_run);
     return run_create(session, &Client::Stub::CreateHost, request, &v1::Event::host).map([&] {
         if (!arguments.authenticate && !session.options.quiet) {
@@ -53,6 +55,8 @@ void add_host_create(CLI::App& host, CommandLine& line) {
     host::add_authentication_flags(*verb, arguments->authenticate,
                                    "Require the host to authenticate with DH-HMAC-CHAP",
                                    "Admit any machine that claims the NQN, without a warning");
+    verb->add_flag("--digests", arguments->digests,
+                   "Protect the host's connections with NVMe/TCP digests");
     add_dry_run(*verb, arguments->dry_run);
 }
 

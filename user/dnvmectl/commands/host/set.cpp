@@ -20,8 +20,10 @@ void print_next_step(const Session& session, const v1::HostView& view, bool is_r
 
 Status set_host(Session& session, const v1::SetHostRequest& request) {
     return run_and_show(session, &Client::Stub::SetHost, request, [&](const Outcome& outcome) {
-        print_changed(session.out, outcome.object.host(), request.rotate_secret());
-        print_next_step(session, outcome.object.host(), request.rotate_secret());
+        print_changed(session.out, outcome.object.host(), request);
+        if (request.has_authenticate() || request.rotate_secret()) {
+            print_next_step(session, outcome.object.host(), request.rotate_secret());
+        }
         return Status();
     });
 }
@@ -43,8 +45,9 @@ Examples:
 
 void add_host_set(CLI::App& host, CommandLine& line) {
     const auto request = std::make_shared<v1::SetHostRequest>();
-    CLI::App* verb = add_verb(host, line, "set", "Change the authentication of a host",
-                              [request](Session& session) { return set_host(session, *request); });
+    CLI::App* verb =
+        add_verb(host, line, "set", "Change the authentication or the digests of a host",
+                 [request](Session& session) { return set_host(session, *request); });
     verb->footer(kHostSetHelp);
     add_name(*verb, *request->mutable_name(), "Name of the host");
     CLI::Option* on = verb->add_flag_callback(
@@ -55,9 +58,16 @@ void add_host_set(CLI::App& host, CommandLine& line) {
         "Delete the secret, and admit the host by its NQN");
     CLI::Option* rotate = verb->add_flag_callback(
         "--rotate-secret", [request] { request->set_rotate_secret(true); }, "Replace the secret");
+    CLI::Option* digests = verb->add_flag_callback(
+        "--digests", [request] { request->set_digests(true); },
+        "Protect new connections with NVMe/TCP digests");
+    CLI::Option* no_digests = verb->add_flag_callback(
+        "--no-digests", [request] { request->set_digests(false); },
+        "Make new connections without digests");
+    digests->excludes(no_digests);
     on->excludes(off)->excludes(rotate);
     off->excludes(rotate);
-    require_any(*verb, {on, off, rotate});
+    require_any(*verb, {on, off, rotate, digests, no_digests});
     add_dry_run(*verb, *request);
 }
 

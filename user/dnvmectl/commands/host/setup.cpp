@@ -113,6 +113,11 @@ class HostSetup {
                         "the secret when it connects a new volume: omit --no-service, or see "
                         "'dnvmectl host set --no-authenticate'");
         }
+        if (arguments_.no_service && host.digests()) {
+            return fail(Code::precondition,
+                        "a host with digests needs the host service, because nvme-cli omits them "
+                        "when it connects a new volume: omit --no-service");
+        }
         if (!host_.has_host() && role_ == "host") {
             return fail(Code::precondition,
                         fmt::format("the context is not that of this machine, whose NQN is {}: use "

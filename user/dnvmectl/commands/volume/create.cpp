@@ -45,9 +45,9 @@ void add_size_and_source(CLI::App& verb, VolumeCreateOptions& arguments) {
 }
 
 constexpr auto kVolumeCreateHelp =
-    R"(The command waits up to a minute for the volume to be served. The sector size,
-the lease and --checksums cannot be changed later. A volume with 512-byte
-sectors cannot use disks with 4096-byte sectors.
+    R"(The command waits up to a minute for the volume to be served. The sector size
+and the lease cannot be changed later. A volume with 512-byte sectors cannot use
+disks with 4096-byte sectors.
 
 The members of a leg are on different disks and, where possible, on different
 nodes. MEMBERS defaults to the minimum for the redundancy:
@@ -115,6 +115,7 @@ void add_volume_create(CLI::App& volume, CommandLine& line) {
     add_size_and_source(*verb, *arguments);
     add_volume_options(*verb, *arguments);
     verb->get_option("--tls")->excludes("--from");
+    verb->get_option("--no-checksums")->excludes("--from");
 }
 
 }  // namespace dnvme::ctl

@@ -75,8 +75,8 @@ v1::CreateVolumeRequest make_request(const VolumeCreateOptions& arguments) {
     request.set_thin(arguments.thin);
     request.set_preallocate(arguments.preallocate);
     request.set_encrypt(arguments.encrypt);
-    if (arguments.checksums) {
-        request.set_checksums(true);
+    if (arguments.no_checksums) {
+        request.set_checksums(false);
     }
     request.set_tls(arguments.tls);
     request.set_rebuild_bytes_per_s(arguments.rebuild_bytes_per_s);
@@ -113,8 +113,8 @@ void add_volume_options(CLI::App& verb, VolumeCreateOptions& arguments) {
                   "Zero and map all blocks in the background; not with --thin");
     verb.add_flag("--encrypt", arguments.encrypt,
                   "Encrypt the volume, its snapshots and its clones on the disks");
-    verb.add_flag("--checksums", arguments.checksums,
-                  "Detect damaged blocks, and repair them from other members");
+    verb.add_flag("--no-checksums", arguments.no_checksums,
+                  "Do not detect or repair data that a disk or the network has changed");
     add_parsed(verb, "--tls", arguments.tls,
                "Connections that use TLS: hosts, nodes, all or none (default: none)",
                api::parse_tls)

@@ -23,7 +23,7 @@ struct VolumeCreateOptions {
     bool thin = false;
     bool preallocate = false;
     bool encrypt = false;
-    bool checksums = false;
+    bool no_checksums = false;
     v1::Tls tls = v1::TLS_NONE;
     std::uint64_t rebuild_bytes_per_s = 0;
     std::uint32_t actives = 0;  ///< 0: the daemon's default

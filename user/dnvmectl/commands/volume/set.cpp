@@ -18,6 +18,7 @@ struct VolumeSetOptions {
     std::uint64_t rebuild_bytes_per_s = 0;  ///< 0: not given
     bool no_rebuild_rate = false;
     std::optional<v1::Tls> tls;
+    bool checksums = false;
     std::map<std::string, std::string> labels;
     std::vector<std::string> remove;
     FlattenOptions layout;
@@ -44,6 +45,7 @@ v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
     if (arguments.tls) {
         request.set_tls(*arguments.tls);
     }
+    request.set_add_checksums(arguments.checksums);
     request.mutable_standby_nodes()->Assign(arguments.standby_nodes.begin(),
                                             arguments.standby_nodes.end());
     request.mutable_labels()->insert(arguments.labels.begin(), arguments.labels.end());
@@ -166,7 +168,10 @@ void add_volume_set(CLI::App& volume, CommandLine& line) {
             *verb, "--tls", api::parse_tls, [arguments](v1::Tls value) { arguments->tls = value; },
             "Connections that use TLS: hosts, nodes, all or none")
             ->type_name("WORD");
-    std::vector options{standbys, controllers, labels, remove, site, none, rate, no_rate, tls};
+    CLI::Option* checksums = verb->add_flag("--checksums", arguments->checksums,
+                                            "Give the volume checksums, in the background");
+    std::vector options{standbys, controllers, labels,  remove, site,
+                        none,     rate,        no_rate, tls,    checksums};
     arguments->other_options = options;
     arguments->layout_options = add_new_legs(*verb, arguments->layout);
     arguments->layout_options.push_back(verb->add_flag_callback(

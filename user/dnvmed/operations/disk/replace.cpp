@@ -248,7 +248,8 @@ class Replacement {
         const bool shares =
             from_.node() != to_.node() && model::has_raid(volume.redundancy()) &&
             model::Topology(cluster_).has_member_on(volume.legs(number.leg), to_.node());
-        v1::LogicalDisk member = plan::new_member(volume.legs(number.leg), to_, 0, 0, unix_now());
+        v1::LogicalDisk member =
+            plan::new_member(volume.legs(number.leg).members(number.member), to_, 0, 0, unix_now());
         const bool copies = is_copied(volume, number);
         const v1::Leg& leg = vacate(volume, number, copies);
         if (const auto taken = allocator_.allocate(volume, leg, member, bytes); !taken) {
@@ -322,6 +323,10 @@ Result<Intent> replace_disk(const Context& context, const v1::ReplaceDiskRequest
         reported != nullptr && is_faulty(*reported)) {
         return fail(Code::precondition,
                     fmt::format("disk '{}': {}", to->name(), reported->problem()));
+    }
+    if (to->failing()) {
+        return fail(Code::precondition,
+                    fmt::format("disk '{}' is failing: choose another disk", to->name()));
     }
     Replacement replacement(context.cluster, *from, *to, *present, !request.rebuild());
     if (auto replaced = replacement.replace_all(); !replaced) {

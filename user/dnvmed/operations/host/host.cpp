@@ -38,8 +38,19 @@ Status give_new_secret(const model::Cluster& cluster, v1::Host& host) {
         .map([&](v1::WrappedKey secret) { *host.mutable_secret() = std::move(secret); });
 }
 
+Status set_digests(const model::Cluster& cluster, bool digests, v1::Host& host) {
+    if (digests && model::feature_level(cluster.self) < model::kHostDigestLevel) {
+        return fail(Code::precondition,
+                    fmt::format("digests for hosts need feature level {}: upgrade all nodes first",
+                                model::kHostDigestLevel));
+    }
+    host.set_digests(digests);
+    return {};
+}
+
 Status check_host_change(const v1::Host& host, const v1::SetHostRequest& request) {
-    if (request.has_authenticate() == request.rotate_secret()) {
+    if (request.has_authenticate() == request.rotate_secret() &&
+        (request.rotate_secret() || !request.has_digests())) {
         return fail(Code::invalid, "either turn authentication on or off, or rotate the secret");
     }
     if (request.rotate_secret() && !host.has_secret()) {
@@ -82,6 +93,9 @@ Result<Intent> create_host(const Context& context, const v1::CreateHostRequest& 
         !given) {
         return pass(given.error());
     }
+    if (auto set = set_digests(context.cluster, request.digests(), host); !set) {
+        return pass(set.error());
+    }
     Intent intent;
     intent.what = fmt::format("create host '{}'", host.name());
     intent.edits = {host};
@@ -111,8 +125,18 @@ Result<Intent> set_host(const Context& context, const v1::SetHostRequest& reques
                 "host '{}' loses each path that reconnects before the host has the new secret",
                 host->name()));
         }
-    } else if (!request.authenticate()) {
+    } else if (request.has_authenticate() && !request.authenticate()) {
         host->clear_secret();
+    }
+    if (request.has_digests() && request.digests() != host->digests()) {
+        if (auto set = set_digests(context.cluster, request.digests(), *host); !set) {
+            return pass(set.error());
+        }
+        if (!volumes_of(context.cluster, host->name()).empty()) {
+            intent.warnings.emplace_back(
+                "existing connections do not change: on the host, run 'dnvmectl host disconnect' "
+                "and 'dnvmectl host connect' for each volume, or reboot");
+        }
     }
     for (const std::string& name : volumes_of(context.cluster, host->name())) {
         const v1::Volume& volume = context.cluster.volumes.at(name);

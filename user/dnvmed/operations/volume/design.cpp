@@ -11,6 +11,7 @@
 #include "base/unix_time.h"
 #include "base/uuid.h"
 #include "health/node_status.h"
+#include "model/checksums.h"
 #include "model/cluster_keys.h"
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
@@ -142,8 +143,8 @@ Result<std::vector<std::string>> drop_unusable_disks(const Context& context,
     const FoundDisks own = sort_found(*labelled, context.cluster);
     std::vector<std::string> absent;
     for (const auto& [name, disk] : cluster.disks) {
-        if (disk.node() == context.node ? !own.is_sound(disk.uuid())
-                                        : is_unsound(context.statuses, &disk)) {
+        if (disk.failing() || (disk.node() == context.node ? !own.is_sound(disk.uuid())
+                                                           : is_unsound(context.statuses, &disk))) {
             absent.push_back(name);
         }
     }
@@ -339,14 +340,17 @@ Result<VolumeDesign> with_lease(const v1::VolumeSpec& spec, VolumeDesign design)
     return design;
 }
 
-/// The first scrub is due at a time that depends on the uuid, so that the scrubs of volumes that
-/// were created together do not coincide.
-void schedule_scrubs(v1::Volume& volume) {
-    constexpr std::uint32_t kInterval = 30 * 24 * 3600;
-    const auto advance =
-        static_cast<std::int64_t>(std::hash<std::string>()(volume.uuid()) % (kInterval / 2));
-    volume.mutable_scrub()->set_interval_s(kInterval);
-    volume.mutable_scrub()->set_next_unix_s(unix_now() + kInterval - advance);
+/// Below the feature level, the choice stays open, and the volume is converted later.
+Status choose_checksums(const model::Cluster& cluster, v1::VolumeSpec& spec) {
+    if (model::feature_level(cluster.self) >= model::kChecksumLevel) {
+        spec.set_checksums(!spec.has_checksums() || spec.checksums());
+    } else if (spec.has_checksums()) {
+        return fail(Code::precondition,
+                    fmt::format("checksums can be chosen or declined only from feature level {}: "
+                                "upgrade all nodes first",
+                                model::kChecksumLevel));
+    }
+    return {};
 }
 
 /// Applies the options that each leg records. Their size and provisioning are set already.
@@ -367,7 +371,7 @@ Status set_leg_options(const model::Cluster& cluster, v1::VolumeSpec spec, v1::V
         *leg.mutable_key() = *std::move(key);
     }
     if (spec.checksums()) {
-        schedule_scrubs(volume);
+        model::schedule_default_scrubs(volume, unix_now());
     }
     return model::set_rebuild_rate(volume, spec.rebuild_bytes_per_s());
 }
@@ -408,7 +412,7 @@ Status set_lease(v1::Volume& volume, std::uint32_t lease_ms) {
 }
 
 Result<VolumeDesign> design_volume(const Context& context, const std::string& name,
-                                   const v1::VolumeSpec& spec) {
+                                   v1::VolumeSpec spec) {
     const auto geometry = fill_in(context.cluster, spec);
     if (!geometry) {
         return pass(geometry.error());
@@ -426,11 +430,8 @@ Result<VolumeDesign> design_volume(const Context& context, const std::string& na
         return fail(Code::invalid,
                     "a volume cannot be both thin and preallocated: use --thin or --preallocate");
     }
-    if (spec.has_checksums() &&
-        model::feature_level(context.cluster.self) < model::kChecksumLevel) {
-        return fail(Code::precondition,
-                    fmt::format("checksums need feature level {}: upgrade all nodes first",
-                                model::kChecksumLevel));
+    if (auto chosen = choose_checksums(context.cluster, spec); !chosen) {
+        return pass(chosen.error());
     }
     auto layout =
         plan::layout_volume(spec.size_bytes(), geometry->legs, geometry->chunk, geometry->shape);

@@ -24,7 +24,7 @@ struct VolumeDesign {
 /// Errors: invalid, not_found, precondition (a node is being evacuated, or there are too few
 /// nodes), no_space.
 Result<VolumeDesign> design_volume(const Context& context, const std::string& name,
-                                   const v1::VolumeSpec& spec);
+                                   v1::VolumeSpec spec);
 
 /// Sets the lease of all legs of @p volume. Errors: invalid.
 Status set_lease(v1::Volume& volume, std::uint32_t lease_ms);

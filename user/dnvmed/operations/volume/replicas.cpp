@@ -235,7 +235,7 @@ Status check_replica_options(v1::VolumeSpec spec) {
                ? Status()
                : fail(Code::invalid,
                       "a volume with replicas takes only --size, --sector-size, --thin, --encrypt, "
-                      "--checksums, --label, --include and --exclude: omit the other options");
+                      "--no-checksums, --label, --include and --exclude: omit the other options");
 }
 
 Result<std::uint64_t> replicated_size(std::uint64_t bytes) {

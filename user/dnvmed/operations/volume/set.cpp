@@ -4,8 +4,10 @@
 #include <google/protobuf/util/message_differencer.h>
 
 #include "ha/switchover.h"
+#include "model/checksums.h"
 #include "model/controller_nodes.h"
 #include "model/controllers.h"
+#include "model/feature_level.h"
 #include "model/leg_sets.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
@@ -17,6 +19,7 @@
 #include "operations/volume/controllers.h"
 #include "operations/volume/standbys.h"
 #include "operations/volume/volumes.h"
+#include "rebalance/conversion.h"
 
 namespace dnvme::daemon {
 
@@ -39,10 +42,19 @@ void request_failback(const model::Topology& topology, v1::Volume& volume) {
 
 /// Whether the request changes settings that leg volumes store in their own records.
 bool is_for_legs(const v1::SetVolumeRequest& request) {
-    return request.has_preferred_site() || request.has_rebuild_bytes_per_s();
+    return request.has_preferred_site() || request.has_rebuild_bytes_per_s() ||
+           request.add_checksums();
 }
 
-Status set_rate(const v1::SetVolumeRequest& request, v1::Volume& volume) {
+Status set_leg_options(const v1::SetVolumeRequest& request, v1::Volume& volume) {
+    if (request.add_checksums() && !model::is_multi_active(volume)) {
+        if (!model::has_checksums(volume) && volume.scrub().has_current()) {
+            return fail(Code::conflict,
+                        "a scrub of the volume is running: wait for it, or cancel it with "
+                        "'dnvmectl volume scrub --cancel'");
+        }
+        begin_conversion(volume);
+    }
     return request.has_rebuild_bytes_per_s() && !model::is_multi_active(volume)
                ? model::set_rebuild_rate(volume, request.rebuild_bytes_per_s())
                : Status();
@@ -54,7 +66,7 @@ Status change_legs(const model::Cluster& cluster, const v1::SetVolumeRequest& re
     const model::Topology topology(cluster);
     for (const v1::Volume* before : model::legs_of(cluster, volume)) {
         v1::Volume leg = *before;
-        Status possible = set_rate(request, leg);
+        Status possible = set_leg_options(request, leg);
         if (possible && request.has_preferred_site()) {
             leg.mutable_placement()->set_preferred_site(request.preferred_site());
             possible = model::check_controller_in_preferred(topology, leg);
@@ -92,7 +104,7 @@ Status check(const v1::SetVolumeRequest& request, const v1::Volume& volume) {
     }
     if (request.has_standbys() && is_for_legs(request) && model::is_multi_active(volume)) {
         return fail(Code::invalid,
-                    "change the standbys of legs and their site or rate in separate commands");
+                    "change the standbys of legs and their other settings in separate commands");
     }
     if (request.has_tls() && model::is_multi_active(volume) &&
         (request.has_standbys() || request.has_controllers() || is_for_legs(request))) {
@@ -102,14 +114,14 @@ Status check(const v1::SetVolumeRequest& request, const v1::Volume& volume) {
         !request.has_tls() && request.labels().empty() && request.remove().empty()) {
         return fail(Code::invalid,
                     "nothing to change: specify a number of standbys or of controllers, a site, a "
-                    "rebuild rate, TLS, or labels to set or to remove");
+                    "rebuild rate, checksums, TLS, or labels to set or to remove");
     }
     return {};
 }
 
 Status change(const model::Cluster& cluster, const v1::SetVolumeRequest& request,
               v1::Volume& volume, Intent& intent) {
-    Status done = set_rate(request, volume);
+    Status done = set_leg_options(request, volume);
     if (done && request.has_preferred_site()) {
         done = prefer(cluster, request.preferred_site(), volume);
     }
@@ -254,6 +266,12 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     }
     if (auto sound = check(request, *volume); !sound) {
         return pass(sound.error());
+    }
+    if (request.add_checksums() &&
+        model::feature_level(context.cluster.self) < model::kChecksumLevel) {
+        return fail(Code::precondition,
+                    fmt::format("checksums need feature level {}: upgrade all nodes first",
+                                model::kChecksumLevel));
     }
     Intent intent;
     intent.without = bystanders(context, *volume);

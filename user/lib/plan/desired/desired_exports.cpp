@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "model/attachments.h"
+#include "model/checksums.h"
 #include "model/frontends.h"
 #include "model/growth.h"
 #include "model/migration.h"
@@ -362,6 +363,11 @@ void DesiredBuilder::add_connection(const v1::LogicalDisk& member, const std::st
     if (tls && !model::why_no_tls(cluster_, name).empty() &&
         !reach_.actual().connections.contains(nqn))
         return;
+    // A digest needs pages that do not change. A host's data has them, and the gates above a member
+    // with checksums copy the other writes.
+    const v1::Volume* leg_volume = topology().leg(member);
+    const bool has_digests =
+        leg_volume == nullptr ? member.checksums() : model::has_checksums(*leg_volume);
     need({model::initiator_module});
     desired_.kernel.connections[nqn] = {.nqn = nqn,
                                         .address = portal.address(),
@@ -370,7 +376,8 @@ void DesiredBuilder::add_connection(const v1::LogicalDisk& member, const std::st
                                         .live = false,
                                         .device = "",
                                         .secret = secrets_.for_connection(name, nqn),
-                                        .tls = tls};
+                                        .tls = tls,
+                                        .digests = has_digests};
 }
 
 }  // namespace dnvme::plan

@@ -150,7 +150,8 @@ bool DesiredBuilder::connect_link(const v1::Volume& volume) {
                                             .host_nqn = nqn,
                                             .device = "",
                                             .secret = *secret,
-                                            .tls = model::has_tls_between_nodes(volume)};
+                                            .tls = model::has_tls_between_nodes(volume),
+                                            .digests = true};
     const auto there = reach_.actual().connections.find(nqn);
     return there != reach_.actual().connections.end() && there->second == wanted &&
            there->second.live && there->second.size_bytes >= volume.size_bytes();

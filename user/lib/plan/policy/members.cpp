@@ -565,8 +565,8 @@ void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t 
         member.set_fault_reason(change.fault_reason);
         member.set_partial(change.to != LogicalDisk::IN_SYNC &&
                            (member.partial() || change.to == LogicalDisk::REBUILDING));
-        if (member.has_successor() && change.to == LogicalDisk::STALE)
-            model::end_move_unfinished(member);
+        if (change.to == LogicalDisk::STALE)
+            model::end_move_of_stale(member);
         member.set_sync_since_unix_s(after_other_failures(leg, member, now_unix_s));
     }
     // dm-raid erases the bitmap when it loads the table for a full rebuild, which may be pending.

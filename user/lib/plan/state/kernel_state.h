@@ -186,6 +186,7 @@ struct Connection {
     keys::Secret secret{};         ///< for DH-HMAC-CHAP; may be empty; not compared
     bool tls = false;              ///< not compared: it never changes for a subsystem
     std::uint16_t io_queues = 0;   ///< to ask for; 0: one for each CPU; not compared
+    bool digests = false;          ///< of headers and data, unless it has TLS; not compared
 
     bool operator==(const Connection& other) const {
         return nqn == other.nqn && address == other.address && service == other.service &&

@@ -97,11 +97,12 @@ Result<std::string> tls_options() {
 std::string connect_options(const plan::Connection& connection) {
     return fmt::format(
         "nqn={},transport=tcp,traddr={},trsvcid={},hostnqn={},hostid={},keep_alive_tmo={},"
-        "reconnect_delay={},fast_io_fail_tmo={},ctrl_loss_tmo={}{}{}",
+        "reconnect_delay={},fast_io_fail_tmo={},ctrl_loss_tmo={}{}{}{}",
         connection.nqn, connection.address, connection.service, connection.host_nqn,
         model::uuid_in_nqn(connection.host_nqn).value_or(""), kKeepAlive, kReconnectDelay.count(),
         kFastIoFail.count(), kForEver,
         connection.io_queues == 0 ? "" : fmt::format(",nr_io_queues={}", connection.io_queues),
+        connection.digests && !connection.tls ? ",hdr_digest,data_digest" : "",
         connection.secret.empty() ? "" : ",dhchap_secret=" + connection.secret.reveal());
 }
 

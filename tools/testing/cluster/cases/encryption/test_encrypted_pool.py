@@ -36,7 +36,7 @@ class EncryptedPoolTest(NodeCase):
     def check_zeroes_and_scrub(self, options: str) -> None:
         """Zeroes on a member decrypt to random bytes, and must never reach a host that way."""
         node, host, run = self.node, self.host[0], self.host[0].machine.run
-        node.ctl(f"volume create v1 --size 16M --encrypt {options}")
+        node.ctl(f"volume create v1 --size 16M --encrypt --no-checksums {options}")
         device, _ = connect(node, host, "v1")
         run(fill(device, MARKER, 3))
         run(f"blkdiscard -f -o 1M -l 1M {device} && blkdiscard -fz -o 2M -l 1M {device}")

@@ -5,8 +5,12 @@ from __future__ import annotations
 
 import json
 import shlex
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import pytest
+from rig import Machine
+from rig.guest import Command
 
 from cases.failover.test_owner_change import MultiNode
 from cases.redundancy.test_scrub import Region, fill_with_garbage, scrub
@@ -46,6 +50,17 @@ for at in range(0, len(known), {MIB}):
 print(json.dumps(failed))
 """
 
+# Changes eight bytes of one large packet, before the kernel computes its TCP checksum.
+CORRUPT_A_PACKET = """nft -f - <<END
+table ip corrupt {{
+    chain output {{
+        type filter hook output priority 0
+        ip daddr {peer} tcp dport 4420-5443 meta length gt 20000 numgen inc mod 100000 0 \\
+            @th,1920,64 set 0x5a5a5a5a5a5a5a5a
+    }}
+}}
+END"""
+
 
 class KnownData:
     """Random data in a volume, of which the host keeps a copy."""
@@ -60,10 +75,22 @@ class KnownData:
             f"dd if=/tmp/known of={self.device} bs={unit} count={size // unit} iflag=skip_bytes "
             f"skip={offset - KNOWN_AT} oflag=direct,seek_bytes seek={offset}")
 
+    def erase(self, command: str, offset: int, size: int) -> None:
+        """Runs a variant of blkdiscard, after which the range must read as zeroes."""
+        self.host.machine.run(
+            f"{command} --force -o {offset} -l {size} {self.device} && "
+            f"dd if=/dev/zero of=/tmp/known bs={size} count=1 conv=notrunc "
+            f"oflag=seek_bytes seek={offset - KNOWN_AT}")
+
+    def start_reading(self) -> Command:
+        """The command fails if it gets wrong data."""
+        return self.host.machine.start(f"python3 -c {shlex.quote(COMPARE)} {self.device}")
+
     def unreadable(self) -> list[list[int]]:
         """The offset and the size of each range that fails."""
-        return list(json.loads(self.host.machine.run(
-            f"python3 -c {shlex.quote(COMPARE)} {self.device}").stdout))
+        ran = self.start_reading().wait(timeout=1800)
+        assert ran.ok, ran.stderr
+        return list(json.loads(ran.stdout))
 
 
 def listed_as_lost(node: StorageNode) -> list[list[int]]:
@@ -80,14 +107,14 @@ def assert_md_saw_no_error(node: StorageNode) -> None:
     assert not lines, lines
 
 
-class ChecksumTest(NodeCase):
+class ChecksumCase(NodeCase):
     """One node."""
 
     def create(self, redundancy: str, members: int, options: str = "") -> KnownData:
         for i in range(members):
             fill_with_garbage(self.node, self.device_of(f"disk{i}"))
         places = " ".join(f"--place 0.{i}=d{i}" for i in range(members))
-        self.node.ctl(f"volume create v1 --size 32M --checksums --redundancy {redundancy} "
+        self.node.ctl(f"volume create v1 --size 32M --redundancy {redundancy} "
                       f"{places} {options}")
         self.addCleanup(self.host[0].machine.run, "nvme disconnect-all")
         return KnownData(self.host[0], self.host[0].connect(self.attach("v1")))
@@ -95,6 +122,10 @@ class ChecksumTest(NodeCase):
     def wait_whole(self) -> None:
         wait_until("v1 is whole", lambda: self.node.health("v1") == "ok" and
                    not self.node.ctl_json("job list").get("jobs"))
+
+
+class ChecksumTest(ChecksumCase):
+    """Damage on one node."""
 
     def check_repair(self, data: KnownData, members: int) -> None:
         """Each member is damaged in another place, and the first one also in its pool metadata and
@@ -180,6 +211,38 @@ class ChecksumTest(NodeCase):
         self.node.ctl("snapshot delete v1@s1 --yes")
         wait_until("nothing is damaged", lambda: "VOLUME_DAMAGED" not in self.node.problems())
 
+    def test_discard_and_write_zeroes_heal_lost_blocks(self) -> None:
+        for command in ("blkdiscard", "blkdiscard --zeroout"):
+            data = self.create("raid1", members=2)
+            ((offset, _),) = self.lose(data, members=2)
+            data.erase(command, offset - offset % MIB, MIB)
+            self.assertEqual(data.unreadable(), [])
+            wait_until("no range is listed", lambda: "VOLUME_DAMAGED" not in self.node.problems())
+            self.host[0].machine.run("nvme disconnect-all")
+            self.delete("v1", 1)
+
+    def test_failing_disk_is_emptied(self) -> None:
+        self.node.ctl("volume create v1 --size 96M --redundancy raid1")
+        self.addCleanup(self.host[0].machine.run, "nvme disconnect-all")
+        data = KnownData(self.host[0], self.host[0].connect(self.attach("v1")))
+        self.host[0].machine.run(
+            f"yes | dd of={data.device} bs=1M seek=32 count=64 iflag=fullblock oflag=direct")
+        self.wait_whole()
+        failing = Region(self.node, "v1", 0, DATA + RAID_METADATA + 4 * MIB, 92 * MIB)
+        failing.overwrite()
+        self.node.ctl("volume scrub v1 --rate 1G")
+        wait_until("the disk is failing", lambda: "DISK_FAILING" in self.node.problems())
+        wait_until("the member has moved", lambda: Region(self.node, "v1", 0).disk != failing.disk)
+        self.wait_whole()
+        self.assertEqual(data.unreadable(), [])
+        self.assertEqual(scrub(self.node, "volume scrub v1 --rate 1G"), (0, 0))
+        self.assertIn(f"{failing.disk} is failing", self.node.ctl("events").stdout)
+        self.assert_refused(f"disk replace {Region(self.node, 'v1', 0).disk} {failing.disk}",
+                            "is failing")
+        self.node.ctl(f"disk set {failing.disk} --clear-errors")
+        self.assertNotIn("DISK_FAILING", self.node.problems())
+        assert_md_saw_no_error(self.node)
+
     def test_power_cut_of_all_members_causes_no_error(self) -> None:
         for redundancy, members in (("none", 1), ("raid1", 2), ("raid5", 3)):
             data = self.create(redundancy, members)
@@ -199,6 +262,56 @@ class ChecksumTest(NodeCase):
             self.delete("v1", 1)
 
 
+class ChecksumConversionTest(ChecksumCase):
+    """A volume gets checksums while it is in use."""
+
+    def converted(self) -> list[bool]:
+        return [bool(member.get("checksums"))
+                for member in self.node.record("v1")["legs"][0]["members"]]
+
+    def check_conversion(self, redundancy: str, members: int, options: str = "") -> None:
+        """The last member lacks the space at first."""
+        data = self.create(redundancy, members, f"--no-checksums {options}")
+        self.node.ctl("snapshot create v1 s1")
+        self.addCleanup(self.node.ctl, "snapshot delete v1@s1 --yes")
+        last = f"d{members - 1}"
+        free = int(self.node.ctl_json(f"disk show {last}")["free_bytes"])
+        self.node.ctl(f"volume create filler --size {free * 9 // 10 // MIB}M --redundancy none "
+                      f"--place 0.0={last}")
+        load = Load(self.host[0], data.device)
+        self.node.ctl("volume set v1 --checksums")
+        wait_until("only the last member is left", lambda: "VOLUME_NOT_CONVERTED" in
+                   self.node.problems() and self.converted() == [True] * (members - 1) + [False])
+        self.assertIn("the conversion lacks space", self.node.ctl("volume show v1").stdout)
+        if members > 1:
+            self.assertIn("waiting for space", self.node.ctl("job list").stdout)
+            Region(self.node, "v1", 0, DAMAGE_AT, MIB).overwrite()
+            self.assertEqual(data.unreadable(), [])
+            self.assertEqual(scrub(self.node, "volume scrub v1 --rate 1G"), (0, 0))
+            wait_until("the repair is counted", lambda: repaired_bytes(self.node) == MIB)
+
+        self.node.ctl("volume delete filler --yes")
+        wait_until("all members are converted", lambda: all(self.converted()))
+        self.wait_whole()
+        load.assert_verified()
+        self.assertNotIn("VOLUME_NOT_CONVERTED", self.node.problems())
+        self.assertEqual(scrub(self.node, "volume scrub v1 --rate 1G"), (0, 0))
+        self.assertEqual(data.unreadable(), [])
+        for i in range(members):
+            Region(self.node, "v1", i, DAMAGE_AT, BLOCK).overwrite()
+        self.assertEqual({size for _, size in data.unreadable()}, {BLOCK})
+        assert_md_saw_no_error(self.node)
+
+    def test_mirror(self) -> None:
+        self.check_conversion("raid1", members=2)
+
+    def test_encrypted_raid5(self) -> None:
+        self.check_conversion("raid5", members=3, options="--encrypt")
+
+    def test_only_copy(self) -> None:
+        self.check_conversion("none", members=1)
+
+
 class ChecksumsOnClusterTest(MultiNode):
     """Each of two nodes has one member."""
 
@@ -209,7 +322,7 @@ class ChecksumsOnClusterTest(MultiNode):
 
     def test_remote_member_is_repaired_before_and_after_a_failover(self) -> None:
         first, second = self.nodes
-        device, _ = self.connected_mirror("--checksums", size=32 * MIB)
+        device, _ = self.connected_mirror(size=32 * MIB)
         data = KnownData(self.host, device)
         load = Load(self.host, device, fresh=8 * MIB)
         Region(first, "v1", 0, DAMAGE_AT, MIB).overwrite()
@@ -233,3 +346,43 @@ class ChecksumsOnClusterTest(MultiNode):
         self.assertEqual(data.unreadable(), [])
         self.assertEqual(scrub(second), (0, 0))
         assert_md_saw_no_error(second)
+
+    @contextmanager
+    def corrupting(self, sender: Machine, receiver: Machine) -> Iterator[None]:
+        sender.run(CORRUPT_A_PACKET.format(peer=receiver.address))
+        yield
+        sender.run("nft delete table ip corrupt")
+
+    def test_corrupt_packet_between_nodes_does_harm_only_until_the_conversion(self) -> None:
+        first, second = self.nodes
+        device, _ = self.connected_mirror("--no-checksums", size=32 * MIB)
+        data = KnownData(self.host, device)
+        with self.corrupting(first.machine, second.machine):
+            data.write(KNOWN_AT, MIB, MIB)
+        self.assertNotEqual(scrub(second, "volume scrub v1 --rate 1G"), (0, 0))
+        data.write(KNOWN_AT, MIB, MIB)
+        self.assertEqual(scrub(second, "volume scrub v1 --rate 1G"), (0, 0))
+
+        load = Load(self.host, device)
+        first.ctl("volume set v1 --checksums")
+        wait_until("v1 is converted", lambda: all(
+            member.get("checksums") for member in first.record("v1")["legs"][0]["members"]))
+        self.wait_whole()
+        self.assertNotIn("digest error", second.machine.run("dmesg").stdout)
+        with self.corrupting(first.machine, second.machine):
+            data.write(KNOWN_AT, MIB, MIB)
+        self.assertIn("data digest error", second.machine.run("dmesg").stdout)
+        self.wait_whole()
+        load.assert_verified()
+        self.assertEqual(scrub(second, "volume scrub v1 --rate 1G"), (0, 0))
+        self.assertEqual(data.unreadable(), [])
+
+    def test_corrupt_packet_of_a_host_with_digests_is_sent_again(self) -> None:
+        first = self.nodes[0]
+        first.ctl("host set host1 --digests")
+        self.addCleanup(first.ctl, "host set host1 --no-digests")
+        device, _ = self.connected_mirror(size=32 * MIB)
+        with self.corrupting(self.host.machine, first.machine):
+            data = KnownData(self.host, device)
+        self.assertIn("data digest error", first.machine.run("dmesg").stdout)
+        self.assertEqual(data.unreadable(), [])

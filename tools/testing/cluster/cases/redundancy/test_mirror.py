@@ -18,7 +18,7 @@ class MirrorTest(NodeCase):
     """One node whose hosts do nothing."""
 
     def test_torn_mirror_is_resynchronized(self) -> None:
-        self.node.ctl("volume create v1 --size 64M --redundancy raid1")
+        self.node.ctl("volume create v1 --size 64M --redundancy raid1 --no-checksums")
         members = members_of(self.node, "v1")
         self.cut_power_under_writes(members)
         self.tear(members)

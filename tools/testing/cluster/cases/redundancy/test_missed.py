@@ -79,51 +79,6 @@ class Missed(MultiNode):
             f"dd if={METADATA.format(member=self.near)} bs={PAGE} count=2 iflag=direct | "
             "od -An -v -tx1").stdout)
 
-
-class MissedTest(Missed):
-    """With two copies."""
-
-    def test_write_acknowledged_without_the_member_is_resynced(self) -> None:
-        self.miss_a_write()
-        self.owner.boot()
-        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
-
-    @pytest.mark.soak
-    def test_member_gets_only_the_regions_that_it_missed(self) -> None:
-        self.write_without_it()
-        self.owner.machine.power_cut()
-        self.owner.boot()
-        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
-        self.assertLess(self.other.bytes_written("disk2"), REGIONS * REGION // 2)
-
-    @pytest.mark.soak
-    def test_dm_raid_alone_forgets_the_missed_write(self) -> None:
-        """Negative test: stock dm-raid assembles the array once before dnvmed starts."""
-        near, _ = self.owner.record("v1")["legs"][0]["members"]
-        self.miss_a_write()
-        self.owner.machine.boot()
-        start, size = (int(near[key]) // SECTOR for key in ("offset_bytes", "size_bytes"))
-        meta = RAID_METADATA // SECTOR
-        self.owner.machine.run(STOCK.format(start=start, meta=meta, data=size - meta))
-        self.owner.start_daemon()
-        self.assertEqual(self.words_after_its_return(), [["new"], ["old"]])
-
-    @pytest.mark.soak
-    def test_write_in_flight_when_both_nodes_fail_is_resynced(self) -> None:
-        """The write was not acknowledged, but reads must not alternate between old and new data.
-        Under steady writes, the bitmap was last cleared at the superblock's current event count.
-        The test edits the bitmap to produce that state."""
-        self.owner.stop_daemon("KILL")
-        self.owner.machine.run(f"dmsetup message dnvme-rdata-{self.far} 0 hold")
-        self.owner.machine.start(self.write("new"))
-        wait_until("one member has the write", lambda: self.words(self.owner) == ["new"])
-        self.assertEqual(self.words(self.other), ["old"])
-        self.set_beside_events(CLEARED_AT, 0)
-        self.owner.machine.power_cut()
-        self.other.machine.power_cut()
-        self.owner.boot()
-        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
-
     def write_without_it(self) -> None:
         """Writes while store2 is off, and waits until the array is reloaded without its member."""
         self.other.machine.power_cut()
@@ -158,6 +113,57 @@ class MissedTest(Missed):
         struct.pack_into("<Q", head, at, number_at(head, ARRAY_EVENTS_AT) + more)
         self.owner.machine.run(f"dd of={METADATA.format(member=self.near)} bs={PAGE} seek=1 "
                                "iflag=fullblock oflag=direct", stdin=bytes(head[PAGE:]))
+
+
+class MissedTest(Missed):
+    """With two copies."""
+
+    def test_write_acknowledged_without_the_member_is_resynced(self) -> None:
+        self.miss_a_write()
+        self.owner.boot()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
+
+    @pytest.mark.soak
+    def test_member_gets_only_the_regions_that_it_missed(self) -> None:
+        self.write_without_it()
+        self.owner.machine.power_cut()
+        self.owner.boot()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
+        self.assertLess(self.other.bytes_written("disk2"), REGIONS * REGION // 2)
+
+    @pytest.mark.soak
+    def test_write_in_flight_when_both_nodes_fail_is_resynced(self) -> None:
+        """The write was not acknowledged, but reads must not alternate between old and new data.
+        Under steady writes, the bitmap was last cleared at the superblock's current event count.
+        The test edits the bitmap to produce that state."""
+        self.owner.stop_daemon("KILL")
+        self.owner.machine.run(f"dmsetup message dnvme-rdata-{self.far} 0 hold")
+        self.owner.machine.start(self.write("new"))
+        wait_until("one member has the write", lambda: self.words(self.owner) == ["new"])
+        self.assertEqual(self.words(self.other), ["old"])
+        self.set_beside_events(CLEARED_AT, 0)
+        self.owner.machine.power_cut()
+        self.other.machine.power_cut()
+        self.owner.boot()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["new"]])
+
+
+@pytest.mark.soak
+class MissedByStockRaidTest(Missed):
+    """The members have no checksums, so that dm-raid can use them directly."""
+
+    more_options = "--redundancy raid1 --no-checksums"
+
+    def test_dm_raid_alone_forgets_the_missed_write(self) -> None:
+        """Negative test: stock dm-raid assembles the array once before dnvmed starts."""
+        near, _ = self.owner.record("v1")["legs"][0]["members"]
+        self.miss_a_write()
+        self.owner.machine.boot()
+        start, size = (int(near[key]) // SECTOR for key in ("offset_bytes", "size_bytes"))
+        meta = RAID_METADATA // SECTOR
+        self.owner.machine.run(STOCK.format(start=start, meta=meta, data=size - meta))
+        self.owner.start_daemon()
+        self.assertEqual(self.words_after_its_return(), [["new"], ["old"]])
 
 
 @pytest.mark.soak

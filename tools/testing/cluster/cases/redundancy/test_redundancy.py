@@ -52,7 +52,7 @@ class RedundancyTest(NodeCase):
 
     def make(self, name: str, redundancy: str) -> str:
         """Creates and attaches a volume. Returns the `nvme connect` command."""
-        self.node.ctl(f"volume create {name} --size 32M --redundancy {redundancy}")
+        self.node.ctl(f"volume create {name} --size 32M --no-checksums --redundancy {redundancy}")
         return self.attach(name, 1)
 
     def cut_power(self, loads: list[Load], members: list[Member]) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A scrub finds damage on the disks and nothing else, and a repair removes it."""
+"""Without checksums, a scrub finds damage and nothing else, and a repair removes it."""
 
 from __future__ import annotations
 
@@ -52,9 +52,10 @@ class Region:
         self.disk, self.path = view["disk"]["name"], view["current_path"]
         self.offset = int(record["offset_bytes"]) + offset
 
-    def overwrite(self) -> None:
-        self.node.machine.run(f"dd if=/dev/urandom of={self.path} bs={self.size} count=1 "
-                              f"iflag=fullblock oflag=direct,seek_bytes seek={self.offset}")
+    def overwrite(self, start: int = 0, size: int = 0) -> None:
+        """Without arguments, the whole region is overwritten."""
+        self.node.machine.run(f"dd if=/dev/urandom of={self.path} bs={size or self.size} count=1 "
+                              f"iflag=fullblock oflag=direct,seek_bytes seek={self.offset + start}")
 
     def checksum(self) -> str:
         return self.node.machine.run(f"dd if={self.path} bs={self.size} count=1 "
@@ -82,7 +83,8 @@ class ScrubTest(NodeCase):
         for i in range(members):
             fill_with_garbage(self.node, self.device_of(f"disk{i}"))
         places = " ".join(f"--place 0.{i}=d{i}" for i in range(members))
-        self.node.ctl(f"volume create v1 --size 32M --redundancy {redundancy} {places}")
+        self.node.ctl(f"volume create v1 --size 32M --no-checksums --redundancy {redundancy} "
+                      f"{places}")
         self.addCleanup(self.host[0].machine.run, "nvme disconnect-all")
         return self.host[0].connect(self.attach("v1"))
 
@@ -144,7 +146,7 @@ class ScrubTest(NodeCase):
     def test_scrub_of_a_thin_volume_survives_a_disk_replacement(self) -> None:
         for i in range(3):
             fill_with_garbage(self.node, self.device_of(f"disk{i}"))
-        self.node.ctl("volume create v1 --size 1G --thin --redundancy raid1 "
+        self.node.ctl("volume create v1 --size 1G --thin --no-checksums --redundancy raid1 "
                       "--place 0.0=d0 --place 0.1=d1")
         self.addCleanup(self.host[0].machine.run, "nvme disconnect-all")
         device = self.host[0].connect(self.attach("v1"))
@@ -192,7 +194,7 @@ class ScrubOfBadSectorsTest(NodeCase):
         self.load_table("create")
         self.node.ctl("disk create /dev/mapper/worn --name worn")
         for layout in ("none --place 0.0=worn", "raid1 --place 0.0=worn --place 0.1=d0"):
-            self.node.ctl(f"volume create v1 --size 32M --redundancy {layout}")
+            self.node.ctl(f"volume create v1 --size 32M --no-checksums --redundancy {layout}")
             write_known_data(self.host[0], self.host[0].connect(self.attach("v1")))
             self.host[0].machine.run("nvme disconnect-all")
             self.assertEqual(scrub(self.node), (0, 0))
@@ -224,7 +226,7 @@ class ScrubOnClusterTest(MultiNode):
     def test_scrub_survives_restart_switchover_resize_and_failover(self) -> None:
         first, second = self.nodes
         fill_with_garbage(first, "/dev/vda")
-        device, _ = self.connected_mirror(size=32 * MIB)
+        device, _ = self.connected_mirror("--no-checksums", size=32 * MIB)
         written = write_known_data(self.host, device)
         load = Load(self.host, device, fresh=8 * MIB)
         second.ctl("volume scrub v1 --rate 1M")
@@ -257,7 +259,7 @@ class ScrubOnClusterTest(MultiNode):
 
     def test_scrub_waits_for_a_write_that_has_reached_only_one_member(self) -> None:
         first, second = self.nodes
-        device, _ = self.connected_mirror(size=32 * MIB)
+        device, _ = self.connected_mirror("--no-checksums", size=32 * MIB)
         write = f"dd if=/dev/urandom of={device} bs=4096 count=1 oflag=direct"
         self.host.machine.run(write)
         data = RAID_METADATA + int(first.record("v1")["legs"][0]["pool_metadata_bytes"])
@@ -282,7 +284,7 @@ class ScrubOnClusterTest(MultiNode):
     def test_scrub_with_two_active_controllers(self) -> None:
         first, second = self.nodes
         first.ctl("volume create v1 --size 64M --legs 2 --redundancy raid1 --actives 2 "
-                  "--standbys 1 --node store1")
+                  "--standbys 1 --node store1 --no-checksums")
         device, _ = self.connected_volume()
         self.host.machine.run(f"dd if=/dev/urandom of={device} bs=1M count=20 oflag=direct")
         self.assertEqual(scrub(second), (0, 0))

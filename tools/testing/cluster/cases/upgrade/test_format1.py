@@ -43,9 +43,13 @@ class Format1Test(unittest.TestCase):
 
     @pytest.mark.check
     def test_volumes_snapshots_and_streams_have_their_data(self) -> None:
-        """The host uses its context file and its secret of format 1."""
+        """The host uses its context file and its secret of format 1. The volumes get checksums."""
         node = self.node
         node.start_daemon()
+        self.assert_contents()
+        wait_until("all members are converted", lambda: all(
+            member.get("checksums") for view in node.ctl_json("volume list")["volumes"]
+            for leg in view["volume"]["legs"] for member in leg["members"]))
         self.assert_contents()
 
         for stream in ("full", "incremental"):

@@ -395,6 +395,7 @@ TEST_F(FormatTableTest, VolumeIsShownWithMembersOnDisksByName) {
               "subsystem   nqn.v1\n"
               "portals     192.0.2.1:4420,[2001:db8::1]:4420\n"
               "hosts       -\n"
+              "checksums   0 of 2 members; the conversion has not begun\n"
               "\n"
               "LEG  EPOCH  MEMBER  DISK         NODE  OFFSET  SIZE    STATE\n"
               "0    3      0       d1           n1    1 MiB   11 GiB  in-sync\n"

@@ -19,7 +19,7 @@ TEST(Json, SizesAreExactNumbers) {
 TEST(Json, PrintsEveryFieldInProtoOrder) {
     EXPECT_EQ(to_json(v1::HostInfo()).dump(),
               R"({"uuid":"","name":"","nqn":"","deleting":false,"authenticates":false,)"
-              R"("cluster_key_id":"","secret_id":"","is_set_up":false})");
+              R"("cluster_key_id":"","secret_id":"","is_set_up":false,"digests":false})");
 }
 
 TEST(Json, MessagesThatAreNotSetAreLeftOut) {

@@ -205,7 +205,7 @@ TEST_P(ClusterTest, VolumeTakesDisksOfSeveralNodes) {
     ASSERT_DONE(create_mirror());
     EXPECT_EQ(cluster().volumes["v1"].node(), "n1");
     EXPECT_TRUE(has_frontend(*n1_));
-    EXPECT_EQ(n2_->kernel().dm.size(), 1U) << "the gate of the member";
+    EXPECT_EQ(n2_->kernel().dm.size(), 2U) << "the checksums and the gate of the member";
     EXPECT_EQ(n2_->kernel().subsystems.size(), 1U);
 }
 

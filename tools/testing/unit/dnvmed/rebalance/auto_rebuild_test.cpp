@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "fixtures/mirror.h"
+#include "model/disk_damage.h"
 #include "model/slices.h"
 
 namespace dnvme::daemon {
@@ -107,6 +108,92 @@ TEST_F(AutoRebuildTest, WaitsForADiskInAnotherSite) {
     EXPECT_EQ(new_disk_at(100), "");
     (*cluster.nodes.at("n3").mutable_labels())["site"] = "c";
     EXPECT_EQ(new_disk_at(160), "uuid-n3");
+}
+
+/// All nodes are online, and the disk of n2 is failing.
+struct FailingDiskTest : Mirror {
+    FailingDiskTest() {
+        report_health(v1::HEALTH_OK);
+        cluster.disks.at("d-n2").set_failing(true);
+    }
+    std::vector<Step> steps(int delay_s = 100) {
+        return AutoRebuild(std::chrono::seconds(delay_s)).steps(cluster, statuses, {});
+    }
+};
+
+TEST_F(FailingDiskTest, MemberStaysInUseWhileItIsCopied) {
+    const v1::LogicalDisk moved = steps().at(0).volume.legs(0).members(1);
+    EXPECT_EQ(moved.uuid(), "member-n2");
+    EXPECT_EQ(moved.sync(), v1::LogicalDisk::IN_SYNC);
+    EXPECT_EQ(moved.successor().disk_uuid(), "uuid-n3");
+}
+
+TEST_F(FailingDiskTest, StaleMemberIsRebuilt) {
+    member(1).set_sync(v1::LogicalDisk::STALE);
+    EXPECT_EQ(steps().at(0).volume.legs(0).members(1).disk_uuid(), "uuid-n3");
+}
+
+TEST_F(FailingDiskTest, MemberWaitsForTheOtherCopy) {
+    member(0).set_sync(v1::LogicalDisk::REBUILDING);
+    EXPECT_TRUE(steps().empty());
+}
+
+TEST_F(FailingDiskTest, MemberDoesNotMoveToAnotherFailingDisk) {
+    cluster.disks.at("d-n3").set_failing(true);
+    EXPECT_TRUE(steps().empty());
+}
+
+TEST_F(FailingDiskTest, MoveToADiskThatFailsTooIsUndone) {
+    volume() = steps().at(0).volume;
+    EXPECT_TRUE(steps().empty());
+    cluster.disks.at("d-n3").set_failing(true);
+    EXPECT_FALSE(steps().at(0).volume.legs(0).members(1).has_successor());
+}
+
+TEST_F(FailingDiskTest, OnlyCopyStaysOnItsNode) {
+    volume().set_redundancy(v1::REDUNDANCY_NONE);
+    volume().clear_standbys();
+    volume().mutable_legs(0)->mutable_members()->RemoveLast();
+    cluster.disks.at("d-n1").set_failing(true);
+    cluster.disks.at("d-n2").set_failing(false);
+    cluster.disks.at("d-n2").set_size_bytes(1 << 30);
+    cluster.disks.at("d-n3").set_node("n1");
+    *statuses.online.at("n1").add_disks() = statuses.online.at("n3").disks(0);
+    EXPECT_EQ(steps().at(0).volume.legs(0).members(0).successor().disk_uuid(), "uuid-n3");
+}
+
+TEST_F(FailingDiskTest, MemberStaysIfPinnedOrIfReplacementIsDisabled) {
+    EXPECT_TRUE(steps(0).empty());
+    volume().mutable_placement()->set_pinned(true);
+    EXPECT_TRUE(steps().empty());
+}
+
+TEST(DiskDamage, DiskFailsAfterDamageInManyMinutesOfOneSeries) {
+    v1::Disk disk;
+    std::int64_t now = 1'800'000'000;
+    const auto damage_in_minutes = [&](std::uint32_t minutes) {
+        for (std::uint32_t i = 0; i < minutes; i++, now += 60) {
+            model::count_damage(disk, 1, now);
+            model::count_damage(disk, 1, now + 1);
+        }
+    };
+    damage_in_minutes(model::kFailingMinutes - 1);
+    now += model::kRecentDamageSeconds;
+    damage_in_minutes(model::kFailingMinutes - 1);
+    EXPECT_FALSE(disk.failing());
+    damage_in_minutes(1);
+    EXPECT_TRUE(disk.failing());
+    EXPECT_EQ(disk.damaged_blocks(), 4 * model::kFailingMinutes - 2);
+    model::clear_damage(disk);
+    EXPECT_EQ(disk.ByteSizeLong(), 0U);
+}
+
+TEST(DiskDamage, DiskFailsAfterALargeAmount) {
+    v1::Disk disk;
+    model::count_damage(disk, model::kFailingBlocks - 1, 1'800'000'000);
+    EXPECT_FALSE(disk.failing());
+    model::count_damage(disk, 1, 1'800'000'000);
+    EXPECT_TRUE(disk.failing());
 }
 
 }  // namespace

@@ -23,9 +23,14 @@ namespace {
 
 using Options = std::vector<const char*>;
 
-/// Returns @p options for a gate over @p member.
-Options with_repair(const v1::LogicalDisk& member,
-                    Options options = {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_WRITE_THROUGH}) {
+/// Returns @p options for a gate over @p member, which it reaches through @p below. A connection to
+/// a member with checksums has digests, which fail if a page changes while it is sent.
+Options with_checksums(const v1::LogicalDisk& member, const std::string& below,
+                       Options options = {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_WRITE_THROUGH}) {
+    if (below != kGateKind.reference(member.uuid()) &&
+        (member.checksums() ||
+         (member.successor().checksums() && below != nvme_reference(member.uuid()))))
+        options.push_back(DNVME_OPT_STABLE_WRITES);
     if (member.checksums())
         options.push_back(DNVME_OPT_REPAIR);
     return options;
@@ -64,13 +69,13 @@ bool has_only_member_gate(const v1::Volume& volume, const v1::LogicalDisk& membe
 /// The gate of an only member that passes all errors up, except those that a repair can resolve.
 DmDevice repair_gate(const LegSpec& spec, const v1::LogicalDisk& member, const std::string& below) {
     return make_device(kRdataKind, model::gate_uuid(member), gate_bytes(spec.volume, member),
-                       "dnvme", member_gate(spec.leg, below, 0, with_repair(member, {})));
+                       "dnvme", member_gate(spec.leg, below, 0, with_checksums(member, below, {})));
 }
 
 /// The gate over the superblock and bitmap of a RAID member.
 DmDevice rmeta_device(const v1::Leg& leg, const v1::LogicalDisk& member, const std::string& below) {
     return make_device(kRmetaKind, model::gate_uuid(member), kRaidMetadata, "dnvme",
-                       member_gate(leg, below, 0, with_repair(member)));
+                       member_gate(leg, below, 0, with_checksums(member, below)));
 }
 
 /// The gate over the rest. Its completed writes are on stable media, so a region that the bitmap
@@ -79,7 +84,7 @@ DmDevice rdata_device(const LegSpec& spec, const v1::LogicalDisk& member,
                       const std::string& below) {
     return make_device(kRdataKind, model::gate_uuid(member),
                        gate_bytes(spec.volume, member) - kRaidMetadata, "dnvme",
-                       member_gate(spec.leg, below, kRaidMetadata, with_repair(member)));
+                       member_gate(spec.leg, below, kRaidMetadata, with_checksums(member, below)));
 }
 
 /// Returns @p gate stacked directly on the side of its copy device that is @p member. Returns
@@ -224,7 +229,8 @@ DmDevice only_member_gate(const v1::Volume& volume, const v1::Leg& leg,
     return make_device(
         kRdataKind, model::gate_uuid(member), gate_bytes(volume, member), "dnvme",
         member_gate(leg, below, 0,
-                    with_repair(member, {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS})));
+                    with_checksums(member, below,
+                                   {DNVME_OPT_HOLD_ON_ERROR, DNVME_OPT_PASS_MEDIUM_ERRORS})));
 }
 
 std::string origin_gate_uuid(const v1::Volume& volume) {
