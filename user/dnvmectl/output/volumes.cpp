@@ -322,12 +322,14 @@ std::string checksum_state(const v1::VolumeView& view) {
     int members = 0;
     int converted = 0;
     bool lacks_space = false;
+    bool is_copying = false;
     const auto count = [&](const v1::VolumeView& part) {
         for (const v1::LegInfo& leg : part.volume().legs()) {
             for (const v1::MemberInfo& member : leg.members()) {
                 ++members;
                 converted += member.checksums() ? 1 : 0;
                 lacks_space |= member.lacks_space_to_convert();
+                is_copying |= !member.checksums() && member.successor().checksums();
             }
         }
     };
@@ -343,10 +345,12 @@ std::string checksum_state(const v1::VolumeView& view) {
     if (leg.checksums() && converted == members) {
         return "yes";
     }
-    return fmt::format("{} of {} members; the conversion {}", converted, members,
-                       lacks_space       ? "lacks space"
-                       : leg.checksums() ? "is running"
-                                         : "has not begun");
+    const char* state = leg.checksums() ? "is waiting" : "has not begun";
+    if (is_copying || lacks_space) {
+        state = is_copying ? "is running" : "lacks space";
+    }
+    return fmt::format("{} of {} member{}; the conversion {}", converted, members,
+                       members == 1 ? "" : "s", state);
 }
 
 void add_damage(Table& table, const v1::VolumeView& view) {
@@ -506,7 +510,7 @@ void print_created(const Printer& out, const v1::VolumeView& view) {
     }
 }
 
-void print_changed(const Printer& out, const v1::VolumeView& view) {
+void print_changed(const Printer& out, const v1::VolumeView& view, bool shows_checksums) {
     if (out.is_json()) {
         return out.print_json(to_json(view));
     }
@@ -520,6 +524,9 @@ void print_changed(const Printer& out, const v1::VolumeView& view) {
             rate.empty() ? "" : "; rebuild rate: " + rate,
             api::tls_of(volume) == v1::TLS_NONE ? "" : "; TLS: " + api::word(api::tls_of(volume)),
             label_list(volume));
+    if (shows_checksums) {
+        out.say("checksums: {}", checksum_state(view));
+    }
 }
 
 void print_flattened(const Printer& out, const v1::VolumeView& view) {

@@ -13,7 +13,7 @@ void print_list(const Printer& out, const v1::VolumeList& volumes);
 void print_details(const Printer& out, const v1::VolumeView& view, const DisksByUuid& disks);
 void print_created(const Printer& out, const v1::VolumeView& view);
 /// The settings of a volume were changed.
-void print_changed(const Printer& out, const v1::VolumeView& view);
+void print_changed(const Printer& out, const v1::VolumeView& view, bool shows_checksums = false);
 /// A flatten was started or has ended.
 void print_flattened(const Printer& out, const v1::VolumeView& view);
 /// The volume or snapshot @p name was written to an image file.

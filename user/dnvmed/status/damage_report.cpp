@@ -176,8 +176,9 @@ health::Problems conversion_problems(const model::Cluster& cluster, const v1::Vo
             if (member != leg.members().end()) {
                 return {health::problem(
                     health::kVolumeNotConverted, volume.name(),
-                    fmt::format("to get checksums, it needs {} on node {} while a tenth of the "
-                                "space stays free: free some space, or add a disk there",
+                    fmt::format("to get checksums, its member on disk {} needs {} on node {} while "
+                                "a tenth of the space stays free: free some space, or add a disk",
+                                model::Topology(cluster).disk_names(*member),
                                 format_size(model::space_for(true, member->size_bytes())),
                                 model::Topology(cluster).node_of(*member)))};
             }
@@ -190,6 +191,14 @@ std::vector<std::string> damage_events(const v1::Volume& before, const v1::Volum
     const v1::Damage& was = before.scrub().damage();
     const v1::Damage& is = now.scrub().damage();
     std::vector<std::string> events;
+    if (!before.legs().empty() && !now.legs().empty() && model::has_checksums(now) &&
+        before.legs(0).uuid() == now.legs(0).uuid()) {
+        if (!model::has_checksums(before)) {
+            events.emplace_back("is being converted to checksums");
+        } else if (model::awaits_checksums(before) && !model::awaits_checksums(now)) {
+            events.emplace_back("has checksums on all members");
+        }
+    }
     if (is.repaired_blocks() > was.repaired_blocks()) {
         events.push_back(fmt::format("had {} of damaged data, which was repaired",
                                      size_of_blocks(is.repaired_blocks() - was.repaired_blocks())));

@@ -281,11 +281,13 @@ void JobFinder::add_rebuilds(const v1::Volume& volume, const VolumeState& state)
             }
             const v1::LogicalDisk& filled = is_whole ? members[i].successor() : members[i];
             const auto* progress = progress_of(state, filled.uuid());
+            const std::string source = model::is_converting(members[i])
+                                           ? ", to get checksums"
+                                           : ", from disk " + topology_.disk_names(members[i]);
             v1::Job& job =
                 add(v1::Job::REBUILD, "volume", volume.name(),
                     fmt::format("member {}.{} on disk {}{}{}", leg, i, topology_.disk_names(filled),
-                                is_whole ? ", from disk " + topology_.disk_names(members[i]) : "",
-                                progress == nullptr ? "; waiting" : ""),
+                                is_whole ? source : "", progress == nullptr ? "; waiting" : ""),
                     filled.uuid());
             job.set_node(topology_.node_of(filled));
             job.set_since_unix_s(filled.sync_since_unix_s());
@@ -316,9 +318,11 @@ void JobFinder::add_conversion(const v1::Volume& volume, const VolumeState& stat
             }
         }
     }
-    v1::Job& job = add(v1::Job::CONVERT, "volume", volume.name(),
-                       fmt::format("{} member{} without checksums{}", left, left == 1 ? "" : "s",
-                                   lacks_space ? "; waiting for space" : ""));
+    const char* wait = lacks_space ? "; waiting for space" : "; waiting for other work";
+    v1::Job& job =
+        add(v1::Job::CONVERT, "volume", volume.name(),
+            fmt::format("{} member{} without checksums{}", left, left == 1 ? "" : "s",
+                        std::ranges::any_of(volume.legs(), model::is_moving) ? "" : wait));
     job.set_node(topology_.node_of(volume));
     set_share_done(job, members * kPercent, left * kPercent - copied_percent);
 }

@@ -7,8 +7,6 @@
 See tools/testing/fixtures/format-1/README.md.
 """
 
-import json
-import re
 import subprocess
 import time
 import unittest
@@ -61,27 +59,6 @@ class FixtureTests(unittest.TestCase):
         format1.restore(node)
         self.assert_shown(node, "restored")
 
-    def assert_converted(self, nodes: list[Node]) -> None:
-        """Restarts the nodes with the default setting."""
-        for node in nodes:
-            node.stop()
-            node.config.write_text(node.config.read_text().replace("convert = false", ""))
-        format1.start(nodes)
-        plain: set[str] = set()
-
-        def are_converted() -> bool:
-            listed = values(json.loads(nodes[0].retry("-o json volume list")))
-            plain.clear()
-            plain.update(path for path, value in listed.items() if value is False and
-                         re.search(r"/members/\d+/checksums$", path) and
-                         listed[path.split("/volume/legs/")[0] + "/volume/redundancy"] !=
-                         "multi-active")
-            return not plain
-
-        with suppress(TimeoutError):
-            wait_until("all members have checksums", are_converted)
-        self.assertFalse(plain)
-
     def test_store_is_recovered_from_the_records_on_the_disks(self) -> None:
         (node,) = self.unpack()
         format1.lose_store(node)
@@ -103,7 +80,6 @@ class SingleNodeTest(FixtureTests):
         node.stop()
         node.start()
         self.assert_shown(node, "reopened")
-        self.assert_converted([node])
 
     def test_configuration_with_every_key_is_valid(self) -> None:
         (node,) = self.unpack()
@@ -127,7 +103,6 @@ class ClusterTest(FixtureTests):
         self.assert_shown(first, "reopened")
         self.assertEqual(first.store_roles(), {"n1": "voter", "n2": "voter", "n3": "voter"})
         self.assert_contexts(first)
-        self.assert_converted(nodes)
 
     def assert_contexts(self, node: Node) -> None:
         """A credential of format 1 lasts for at most ten years. The guest test of these fixtures

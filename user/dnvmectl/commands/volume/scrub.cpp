@@ -109,10 +109,10 @@ CLI::Option* add_wait_for_scrub(CLI::App& verb, bool& wait) {
 }
 
 constexpr auto kVolumeScrubHelp =
-    R"(A scrub runs in the background and changes no data. Without redundancy, it finds
-only unreadable sectors and damaged pool metadata. It pauses while a leg is
-degraded and continues after a failover or a restart. The volume keeps the rate
-for later scrubs.
+    R"(A scrub runs in the background. It verifies the checksums and repairs damaged
+blocks. Without checksums, it only compares the members. It pauses while a leg
+is degraded and continues after a failover or a restart. The volume keeps the
+rate for later scrubs.
 
 Use 'dnvmectl job list' to see the progress. Findings appear in 'dnvmectl
 status' until a later scrub completes without them.

@@ -57,6 +57,11 @@ v1::SetVolumeRequest make_request(const VolumeSetOptions& arguments) {
 Status set(Session& session, VolumeSetOptions arguments) {
     const auto is_given = [](const CLI::Option* option) { return option->count() != 0; };
     if (std::ranges::any_of(arguments.layout_options, is_given)) {
+        if (arguments.checksums) {
+            return fail(Code::invalid,
+                        "--checksums takes no options of a layout change: instead of --wait and "
+                        "--rate, use 'dnvmectl job wait' and --rebuild-rate");
+        }
         if (const auto other = std::ranges::find_if(arguments.other_options, is_given);
             other != arguments.other_options.end()) {
             return fail(Code::invalid,
@@ -79,7 +84,8 @@ Status set(Session& session, VolumeSetOptions arguments) {
     }
     return run_and_show(session, &Client::Stub::SetVolume, make_request(arguments),
                         [&](const Outcome& outcome) -> Status {
-                            print_changed(session.out, outcome.object.volume());
+                            print_changed(session.out, outcome.object.volume(),
+                                          arguments.checksums);
                             return {};
                         });
 }

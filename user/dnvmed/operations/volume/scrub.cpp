@@ -60,7 +60,10 @@ void apply_scrub_request(const v1::ScrubVolumeRequest& request, v1::Scrub& recor
 
 void explain_scrub_start(const std::vector<const v1::Volume*>& parts, Intent& intent) {
     const bool has_copies = model::has_raid(parts.front()->redundancy());
-    if (model::has_checksums(*parts.front())) {
+    if (model::has_checksums(*parts.front()) && model::awaits_checksums(*parts.front())) {
+        intent.notes.emplace_back(
+            "the conversion is not complete: only members with checksums are repaired");
+    } else if (model::has_checksums(*parts.front())) {
         intent.notes.emplace_back(
             has_copies ? "the scrub verifies all checksums and repairs damaged blocks"
                        : "the scrub verifies all checksums; there is no other copy to repair from");

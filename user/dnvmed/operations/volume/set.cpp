@@ -50,8 +50,9 @@ Status set_leg_options(const v1::SetVolumeRequest& request, v1::Volume& volume) 
     if (request.add_checksums() && !model::is_multi_active(volume)) {
         if (!model::has_checksums(volume) && volume.scrub().has_current()) {
             return fail(Code::conflict,
-                        "a scrub of the volume is running: wait for it, or cancel it with "
-                        "'dnvmectl volume scrub --cancel'");
+                        fmt::format("a scrub of the volume is running: wait for it, or run "
+                                    "'dnvmectl volume scrub {} --cancel'",
+                                    request.name()));
         }
         begin_conversion(volume);
     }
@@ -281,6 +282,16 @@ Result<Intent> set_volume(const Context& context, const v1::SetVolumeRequest& re
     }
     if (auto possible = change(context.cluster, request, *volume, intent); !possible) {
         return pass(possible.error());
+    }
+    if (request.add_checksums()) {
+        const bool has_work = std::ranges::any_of(intent.edits, [](const Edit& edit) {
+            const auto* leg = std::get_if<v1::Volume>(&edit);
+            return leg != nullptr && model::awaits_checksums(*leg);
+        });
+        intent.notes.emplace_back(has_work || model::awaits_checksums(*volume)
+                                      ? "the members are copied in the background if there is "
+                                        "space: see 'dnvmectl job list'"
+                                      : "the volume has checksums already");
     }
     intent.what = fmt::format("change volume '{}'", volume->name());
     intent.edits.emplace_back(*volume);

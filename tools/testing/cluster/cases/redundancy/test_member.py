@@ -107,7 +107,8 @@ class MemberTest(ClusterCase):
         first.stop_daemon("KILL")
         for kind in ("rmeta", "rdata"):
             gate = f"dnvme-{kind}-{member}"
-            first.machine.run(f"dmsetup table {gate} | sed 's/ [12] hold_on_error.*/ 0/' | "
+            first.machine.run(f"dmsetup table {gate} | "
+                              "sed 's/ [0-9] hold_on_error.*/ 1 stable_writes/' | "
                               f"dmsetup load {gate} && dmsetup resume {gate}")
         second.machine.power_cut()
         wait_until("dm-raid has failed the member", lambda: "D" in first.machine.run(

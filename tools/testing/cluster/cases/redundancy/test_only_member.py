@@ -13,7 +13,8 @@ from stage.load import Load
 CREATE = "volume create v1 --size 64M --node store1 --place 0.0=disk2"
 WITHOUT_GATE = """
 gate=$(dmsetup ls | grep -o '^dnvme-rdata-[^[:space:]]*') &&
-dmsetup table $gate | sed 's/ 2 hold_on_error.*/ 0/' | dmsetup load $gate && dmsetup resume $gate
+dmsetup table $gate | sed 's/ [0-9] hold_on_error.*/ 1 stable_writes/' | dmsetup load $gate &&
+dmsetup resume $gate
 """
 
 

@@ -164,6 +164,10 @@ class RollingUpgradeTest(unittest.TestCase):
         self.wait_for_new_authority()
         self.use_old_clients("rotated")
         self.take_snapshot(first, "top")
+        self.wait_for("all members have checksums", lambda: all(
+            member.get("checksums") for view in first.ctl_json("volume list")["volumes"]
+            for leg in view["volume"]["legs"] for member in leg["members"]))
+        self.wait_healthy()
 
     def refuse_release(self) -> None:
         """The old daemon exits, and changes no device."""
