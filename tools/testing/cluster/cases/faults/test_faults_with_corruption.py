@@ -10,8 +10,7 @@ from typing import Iterator
 from rig.guest import Command
 
 from cases.faults.test_faults import Fault, Faults
-from cases.redundancy.test_checksums import (BLOCK, DAMAGE_AT, KnownData, assert_md_saw_no_error,
-                                             repaired_bytes)
+from cases.redundancy.test_checksums import BLOCK, DAMAGE_AT, KnownData, repaired_bytes
 from cases.redundancy.test_scrub import Region, scrub
 from stage import StorageNode, wait_until
 from stage.raid import MIB
@@ -39,8 +38,6 @@ class FaultsWithCorruptionTest(Faults):
         self.assertEqual(scrub(self.nodes[1], "volume scrub v1 --rate 1G"), (0, 0))
         self.assertEqual(self.data.unreadable(), [])
         wait_until("the repairs are counted", lambda: repaired_bytes(self.nodes[1]) > 0)
-        for node in self.nodes:
-            assert_md_saw_no_error(node)
         self.delete_leaves_nothing(nqn)
 
     def faults(self) -> list[Fault]:

@@ -232,7 +232,8 @@ class ChecksumTest(ChecksumCase):
         failing.overwrite()
         self.node.ctl("volume scrub v1 --rate 1G")
         wait_until("the disk is failing", lambda: "DISK_FAILING" in self.node.problems())
-        wait_until("the member has moved", lambda: Region(self.node, "v1", 0).disk != failing.disk)
+        wait_until("the member has moved",
+                   lambda: bool(Region(self.node, "v1", 0).disk != failing.disk))
         self.wait_whole()
         self.assertEqual(data.unreadable(), [])
         self.assertEqual(scrub(self.node, "volume scrub v1 --rate 1G"), (0, 0))
