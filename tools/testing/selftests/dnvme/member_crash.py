@@ -32,11 +32,11 @@ def work(m: Member) -> None:
         if step == "clean":
             m.load(MIB)
         elif step == "save":
-            before = m.counter("table_writes")
-            m.put(100, "x")
-            m.put(100, "y")
-            while m.counter("table_writes") < before + 2:
-                time.sleep(0.1)
+            for letter in "xy":
+                before = m.counter("table_writes")
+                m.put(100, letter)
+                while m.counter("table_writes") == before:
+                    time.sleep(0.1)
         else:
             log.message(f"mark begin:{step[0]}:{step[1]}")
             m.write(int(step[0]) * SECTOR, letters(step[1], SECTOR))
