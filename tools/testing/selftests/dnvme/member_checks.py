@@ -131,12 +131,16 @@ def metadata(m: Member) -> None:
 def failing(m: Member, position: int, size: int = BLOCK) -> Iterator[None]:
     """Reads and writes of this part of the disk fail with a general error."""
     bad = Path("/sys/kernel/config/nullb") / Path(m.disk.path).name / "badblocks"
-    sectors = f"{position // SECTOR}-{(position + size) // SECTOR - 1}"
-    bad.write_text(f"+{sectors}")
+    # Linux 6.1 sorts the parts of a range wrongly if that has more than 512 sectors.
+    first, end = position // SECTOR, (position + size) // SECTOR
+    ranges = [f"{start}-{min(start + 512, end) - 1}" for start in range(first, end, 512)]
+    for sectors in ranges:
+        bad.write_text(f"+{sectors}")
     try:
         yield
     finally:
-        bad.write_text(f"-{sectors}")
+        for sectors in ranges:
+            bad.write_text(f"-{sectors}")
 
 
 def unreadable(m: Member) -> None:
