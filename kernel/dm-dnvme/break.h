@@ -27,6 +27,8 @@
 #define DNVME_BREAK "mark"
 #elif defined(DNVME_BREAK_state)
 #define DNVME_BREAK "state"
+#elif defined(DNVME_BREAK_sequence)
+#define DNVME_BREAK "sequence"
 #elif defined(DNVME_BREAK_stable)
 #define DNVME_BREAK "stable"
 #endif
@@ -115,6 +117,16 @@ static inline bool dnvme_break_mark(void)
 static inline bool dnvme_break_state(void)
 {
 #ifdef DNVME_BREAK_state
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* A member accepts a table that is older than its last write. */
+static inline bool dnvme_break_sequence(void)
+{
+#ifdef DNVME_BREAK_sequence
 	return true;
 #else
 	return false;

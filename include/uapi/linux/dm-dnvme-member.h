@@ -100,6 +100,7 @@ struct dnvme_member_report {
 #define DNVME_MEMBER_MAGIC		0x52424d454d564e44ULL	/* "DNVMEMBR" */
 
 #define DNVME_MEMBER_REGION_EXTENTS	64
+#define DNVME_MEMBER_REGION_TABLES	32
 #define DNVME_MEMBER_GROUP_REGIONS	7
 #define DNVME_MEMBER_GROUP_EXTENTS \
 	(DNVME_MEMBER_GROUP_REGIONS * DNVME_MEMBER_REGION_EXTENTS)
@@ -132,7 +133,8 @@ struct dnvme_member_region {
 	__le32 extent[DNVME_MEMBER_REGION_EXTENTS];	/* 0: free; else data extent + 1 */
 	__le64 unchecked;				/* a bit for each extent */
 	__le32 flags;
-	__u8 reserved[228];
+	__le32 sequence[DNVME_MEMBER_REGION_TABLES];	/* the least valid one; 0: any */
+	__u8 reserved[100];
 	struct dnvme_member_seal seal;
 };
 
@@ -153,7 +155,8 @@ struct dnvme_member_map {
 struct dnvme_member_sums {
 	__le32 sum[DNVME_MEMBER_SECTOR_BLOCKS];
 	__u8 state[DNVME_MEMBER_SECTOR_BLOCKS];
-	__u8 reserved[176];
+	__le32 sequence;	/* rises with each write of the table, modulo 2^32 */
+	__u8 reserved[172];
 	struct dnvme_member_seal seal;
 };
 

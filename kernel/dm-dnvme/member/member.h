@@ -19,7 +19,8 @@
 #define DNVME_EXTENT_SECTORS (DNVME_MEMBER_EXTENT >> SECTOR_SHIFT)
 #define DNVME_TABLE_BLOCKS (DNVME_MEMBER_TABLE_SECTORS * DNVME_MEMBER_SECTOR_BLOCKS)
 #define DNVME_REGION_BLOCKS (DNVME_MEMBER_REGION_EXTENTS * DNVME_MEMBER_EXTENT_BLOCKS)
-#define DNVME_REGION_TABLES (DNVME_REGION_BLOCKS / DNVME_TABLE_BLOCKS)
+#define DNVME_REGION_TABLES DNVME_MEMBER_REGION_TABLES
+static_assert(DNVME_REGION_TABLES * DNVME_TABLE_BLOCKS == DNVME_REGION_BLOCKS);
 
 struct dnvme_sums;
 
@@ -36,6 +37,7 @@ struct dnvme_region {
 	unsigned int unsaved;	/* tables that differ from the disk */
 	u64 unchecked;		/* extents whose checksums may be outdated */
 	struct dnvme_sums *sums[DNVME_REGION_TABLES];	/* NULL: not cached */
+	u32 sequence[DNVME_REGION_TABLES];	/* of the last completed write; 0: unknown */
 };
 
 struct dnvme_member {

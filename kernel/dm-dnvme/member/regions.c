@@ -53,6 +53,8 @@ static void dnvme_region_encode(const struct dnvme_member *m, struct dnvme_regio
 	spin_lock_irq(&region->lock);
 	for (i = 0; i < DNVME_MEMBER_REGION_EXTENTS && (region->mapped || region->marking); i++)
 		entry->extent[i] = cpu_to_le32(first + i + 1);
+	for (i = 0; i < DNVME_REGION_TABLES; i++)
+		entry->sequence[i] = cpu_to_le32(region->sequence[i]);
 	entry->unchecked = cpu_to_le64(region->unchecked);
 	if ((region->dirty || region->marking) && !dnvme_break_mark())
 		entry->flags = cpu_to_le32(DNVME_MEMBER_REGION_DIRTY);
@@ -243,6 +245,8 @@ static bool dnvme_region_decode(struct dnvme_member *m, struct dnvme_region *reg
 
 	region->mapped = !entry || entry->extent[0];
 	region->unchecked = entry ? le64_to_cpu(entry->unchecked) : 0;
+	for (i = 0; i < DNVME_REGION_TABLES; i++)
+		region->sequence[i] = entry ? le32_to_cpu(entry->sequence[i]) : 0;
 	if (!entry)
 		return true;
 	if (le32_to_cpu(entry->flags) & DNVME_MEMBER_REGION_DIRTY)

@@ -218,17 +218,38 @@ static void dnvme_sums_end_io(struct dnvme_member *m, struct list_head *waiters,
 	spin_unlock_irqrestore(&m->lock, flags);
 }
 
-/* The blocks of a damaged sector are lost. That is saved only if the table changes. */
+static u32 *dnvme_sums_saved_sequence(const struct dnvme_sums *sums)
+{
+	return &sums->region->sequence[sums->number % DNVME_REGION_TABLES];
+}
+
+static bool dnvme_sequence_precedes(u32 sequence, u32 other)
+{
+	return other && (s32)(sequence - other) < 0;
+}
+
+/*
+ * The blocks of a damaged sector are lost, and so are those of an outdated one,
+ * whose write the disk has dropped. That is saved only if the table changes.
+ * A table that is being read is not being written, so no lock is needed.
+ */
 static void dnvme_sums_verify(struct dnvme_sums *sums, bool was_read)
 {
 	sector_t position = dnvme_table_position(sums->number);
+	u32 saved = *dnvme_sums_saved_sequence(sums);
 	unsigned int i;
 
+	sums->sequence = saved;
 	for (i = 0; i < DNVME_MEMBER_TABLE_SECTORS; i++) {
 		struct dnvme_member_sums *sector = &sums->table->sector[i];
+		u32 sequence = le32_to_cpu(sector->sequence);
 
-		if (was_read && dnvme_sector_is_sealed(sums->m, sector, position + i))
+		if (was_read && dnvme_sector_is_sealed(sums->m, sector, position + i) &&
+		    (!dnvme_sequence_precedes(sequence, saved) || dnvme_break_sequence())) {
+			if (!dnvme_sequence_precedes(sequence, sums->sequence))
+				sums->sequence = sequence;
 			continue;
+		}
 		memset(sector, 0, sizeof(*sector));
 		memset(sector->state, DNVME_MEMBER_STATE_LOST, sizeof(sector->state));
 		atomic64_inc(&sums->m->damaged_metadata);
@@ -340,6 +361,8 @@ static void dnvme_sums_write_endio(struct bio *bio)
 	sums->writing = false;
 	sums->failed = status;
 	sums->changed |= sums->failed;
+	if (!status)
+		*dnvme_sums_saved_sequence(sums) = sums->sequence;
 	if (sums->changed)
 		dnvme_sums_queue(sums);
 	else
@@ -350,13 +373,17 @@ static void dnvme_sums_write_endio(struct bio *bio)
 
 static void dnvme_sums_write(struct dnvme_sums *sums)
 {
-	void *copy = dnvme_metadata_alloc();
+	struct dnvme_member_table *copy = dnvme_metadata_alloc();
+	unsigned int i;
 
 	spin_lock_irq(&sums->region->lock);
 	spin_lock(&sums->m->lock);
 	list_del_init(&sums->save_link);
 	spin_unlock(&sums->m->lock);
 	memcpy(copy, sums->table, DNVME_MEMBER_BLOCK);
+	sums->sequence = sums->sequence + 1 ?: 1;
+	for (i = 0; i < DNVME_MEMBER_TABLE_SECTORS; i++)
+		copy->sector[i].sequence = cpu_to_le32(sums->sequence);
 	sums->changed = false;
 	sums->urgent = false;
 	sums->writing = true;

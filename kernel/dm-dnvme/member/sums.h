@@ -28,6 +28,7 @@ struct dnvme_sums {
 	struct dnvme_member_table *table;
 
 	unsigned int refs;
+	u32 sequence;			/* the highest one that the disk may have */
 	bool loaded;			/* also read without the lock */
 	bool reading;
 	bool writing;

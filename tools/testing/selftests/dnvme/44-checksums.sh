@@ -23,8 +23,8 @@ check "a member" create m "$(member_table 8 "/dev/nullb1 2048 $MEMBER_UUID forma
 same "prints its table without the option format" \
 	"$(member_table 8 "$(major_minor /dev/nullb1) 2048 $MEMBER_UUID")" "$(dmsetup table m)"
 
-checks_of "$SELF/member_checks.py" /dev/nullb0 damage partial metadata unreadable growth cleaning \
-	small_cache unstable
+checks_of "$SELF/member_checks.py" /dev/nullb0 damage partial metadata dropped unreadable growth \
+	cleaning small_cache unstable
 echo "# with sectors of 4 KiB"
 checks_of "$SELF/member_checks.py" /dev/nullb1 metadata unstable
 finish

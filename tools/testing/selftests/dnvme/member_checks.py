@@ -127,6 +127,24 @@ def metadata(m: Member) -> None:
     same("a misdirected table is not accepted", "!", m.get(2 * EXTENT_BLOCKS + 100))
 
 
+def dropped(m: Member) -> None:
+    """The disk acknowledges writes, but keeps the old contents."""
+    m.put(0, "a")
+    m.load(MIB)
+    table, data = (m.disk.read(position, BLOCK) or b"" for position in (FIRST_TABLE, place(0)))
+    m.put(0, "bc")
+    m.put(2 * EXTENT_BLOCKS, "d")
+    m.unload()
+    m.disk.write(FIRST_TABLE, table)
+    m.disk.write(place(0), data)
+    m.load(MIB)
+    same("a dropped table write exposes neither zeroes nor old data", "!!", m.get(0, 2))
+    same("other tables are not affected", "d0", m.get(2 * EXTENT_BLOCKS, 2))
+    m.write(window(REPAIR, 0), letters("bc"))
+    m.load(MIB)
+    same("a repair makes the table valid again", "bc!", m.get(0, 3))
+
+
 @contextmanager
 def failing(m: Member, position: int, size: int = BLOCK) -> Iterator[None]:
     """Reads and writes of this part of the disk fail with a general error."""
