@@ -21,8 +21,8 @@ KDIR ?= /lib/modules/$(shell uname -r)/build
 top := $(abspath $(CURDIR)/..)
 release := $(shell sed -n 's/.*UTS_RELEASE "\(.*\)".*/\1/p' \
 		$(KDIR)/include/generated/utsrelease.h 2>/dev/null)
-breaks := admission drain order lease unmap exclusion checksum mark state sequence stable \
-	  activation key tag authentication
+breaks := admission drain order lease unmap exclusion checksum mark state sequence reuse \
+	  duplicate stable activation key tag authentication
 DNVME_BREAK ?=
 DNVME_KUNIT ?=
 DNVME_GCOV ?=

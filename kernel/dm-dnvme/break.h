@@ -29,6 +29,10 @@
 #define DNVME_BREAK "state"
 #elif defined(DNVME_BREAK_sequence)
 #define DNVME_BREAK "sequence"
+#elif defined(DNVME_BREAK_reuse)
+#define DNVME_BREAK "reuse"
+#elif defined(DNVME_BREAK_duplicate)
+#define DNVME_BREAK "duplicate"
 #elif defined(DNVME_BREAK_stable)
 #define DNVME_BREAK "stable"
 #endif
@@ -83,7 +87,7 @@ static inline bool dnvme_break_unmap(void)
 #endif
 }
 
-/* Preallocation and dnvme-copy do not keep writes away from the blocks that they work on. */
+/* Preallocation, dnvme-copy and the moves of a member do not keep other I/O from their blocks. */
 static inline bool dnvme_break_exclusion(void)
 {
 #ifdef DNVME_BREAK_exclusion
@@ -127,6 +131,26 @@ static inline bool dnvme_break_state(void)
 static inline bool dnvme_break_sequence(void)
 {
 #ifdef DNVME_BREAK_sequence
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* A sparse member reuses a place without resetting the states of its blocks. */
+static inline bool dnvme_break_reuse(void)
+{
+#ifdef DNVME_BREAK_reuse
+	return true;
+#else
+	return false;
+#endif
+}
+
+/* After a crash during a move, a sparse member uses the old place. */
+static inline bool dnvme_break_duplicate(void)
+{
+#ifdef DNVME_BREAK_duplicate
 	return true;
 #else
 	return false;

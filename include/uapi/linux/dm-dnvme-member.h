@@ -14,15 +14,17 @@
 /*
  * Table line:
  *
- * <start> <len> dnvme-member <dev> <offset> <uuid> [format]
+ * <start> <len> dnvme-member <dev> <offset> <uuid> [sparse <space> <limit>] [format]
  *
  * Status line (INFO). Future versions may append fields to it.
  *
  * <state> <dirty regions> <unchecked extents> <table reads> <table writes>
  *	<failed block reads> <repaired blocks> <damaged metadata sectors>
+ *	<used slots> <needed slots>
  */
 #define DNVME_MEMBER_TARGET		"dnvme-member"
 #define DNVME_MEMBER_OPT_FORMAT		"format"
+#define DNVME_MEMBER_OPT_SPARSE		"sparse"
 
 #define DNVME_MEMBER_LOADING		'-'
 #define DNVME_MEMBER_LOADED		'L'
@@ -31,9 +33,12 @@
 /* ---- Units, in bytes ----------------------------------------------------- */
 
 #define DNVME_MEMBER_BLOCK		4096		/* has one checksum */
+#define DNVME_MEMBER_PIECE		(1 << 16)	/* the least that is allocated */
 #define DNVME_MEMBER_EXTENT		(1 << 20)	/* has one entry in the map */
+#define DNVME_MEMBER_EXTENT_PIECES	(DNVME_MEMBER_EXTENT / DNVME_MEMBER_PIECE)
 #define DNVME_MEMBER_EXTENT_BLOCKS	(DNVME_MEMBER_EXTENT / DNVME_MEMBER_BLOCK)
 #define DNVME_MEMBER_EXTENTS_MAX	(1U << 31)
+#define DNVME_MEMBER_SPARSE_EXTENTS_MAX	(1U << 27)
 
 /* ---- The address space ----------------------------------------------------
  *
@@ -52,6 +57,7 @@ enum dnvme_member_window {
 	DNVME_WINDOW_REPAIR,		/* store it, unless it contradicts a known checksum */
 	DNVME_WINDOW_REPLACE,		/* store it */
 	DNVME_WINDOW_SUBSTITUTE,	/* give it to the next reader, and store nothing */
+	DNVME_WINDOW_ALLOCATION,	/* read one block: struct dnvme_member_allocation */
 };
 
 enum dnvme_member_verdict {
@@ -71,11 +77,26 @@ enum dnvme_member_verdict {
  * @unchecked: the number of unchecked extents
  * @next_unchecked: the first of them at or after the extent of the window, or
  *	DNVME_MEMBER_NO_EXTENT
+ * @limit: the data that the member can store, in extents
  */
 struct dnvme_member_summary {
 	__le32 magic;
 	__le32 unchecked;
 	__le32 next_unchecked;
+	__le32 limit;
+};
+
+#define DNVME_MEMBER_ALLOCATION_EXTENTS	1024
+
+/**
+ * struct dnvme_member_allocation - the parts of a member that may hold data
+ * @magic: DNVME_MEMBER_REPLY_MAGIC
+ * @pieces: for the extent of the window and each following one, a bit for each
+ *	piece. A piece without its bit reads as zeroes.
+ */
+struct dnvme_member_allocation {
+	__le32 magic;
+	__le16 pieces[DNVME_MEMBER_ALLOCATION_EXTENTS];
 };
 
 /**
@@ -94,7 +115,8 @@ struct dnvme_member_report {
 /* ---- The format -----------------------------------------------------------
  *
  * The device is a sequence of groups. A group has one extent of metadata,
- * followed by up to DNVME_MEMBER_GROUP_EXTENTS extents of data.
+ * followed by up to DNVME_MEMBER_GROUP_EXTENTS slots. A slot holds one extent of
+ * data. A packed slot consists of cells instead, each of which holds one piece.
  */
 #define DNVME_MEMBER_VERSION		2
 #define DNVME_MEMBER_MAGIC		0x52424d454d564e44ULL	/* "DNVMEMBR" */
@@ -107,7 +129,9 @@ struct dnvme_member_report {
 
 /* Positions in the metadata extent of a group, in blocks. */
 #define DNVME_MEMBER_FIRST_MAP		0
+#define DNVME_MEMBER_FIRST_CELLS	1
 #define DNVME_MEMBER_FIRST_TABLE	16
+#define DNVME_MEMBER_SECOND_CELLS	240
 #define DNVME_MEMBER_SECOND_MAP		255
 
 /* The end of each metadata sector. */
@@ -117,24 +141,34 @@ struct dnvme_member_seal {
 	__le32 crc;
 };
 
+#define DNVME_MEMBER_FEATURE_SPARSE	1U	/* a slot can hold any extent */
+#define DNVME_MEMBER_FEATURE_LOST_MAPS	2U	/* data without a slot may have had one */
+
 struct dnvme_member_header {
 	__le64 magic;
 	__le32 version;
 	__le32 features;	/* a reader must refuse bits that it does not know */
 	__u8 uuid[16];
 	__le32 groups;		/* that have been formatted; valid in the first group */
-	__u8 reserved[460];
+	__le32 span;		/* if sparse, all later slots are free; valid there, too */
+	__u8 reserved[456];
 	struct dnvme_member_seal seal;
 };
 
 #define DNVME_MEMBER_REGION_DIRTY	1U
+#define DNVME_MEMBER_REGION_HAS_TABLES	2U	/* also implied by a slot that is in use */
+#define DNVME_MEMBER_REGION_LOST_MAPS	4U	/* repeats the feature, for a torn write */
+
+#define DNVME_MEMBER_PACKED		0xffffffffU
 
 struct dnvme_member_region {
-	__le32 extent[DNVME_MEMBER_REGION_EXTENTS];	/* 0: free; else data extent + 1 */
-	__le64 unchecked;				/* a bit for each extent */
+	__le32 extent[DNVME_MEMBER_REGION_EXTENTS];	/* 0, extent + 1, or _PACKED */
+	__le64 unchecked;				/* a bit for each slot */
 	__le32 flags;
 	__le32 sequence[DNVME_MEMBER_REGION_TABLES];	/* the least valid one; 0: any */
-	__u8 reserved[100];
+	__u8 reserved[84];
+	__le64 tables_since;				/* the least valid generation of a table */
+	__le64 full;					/* slots without an unwritten piece */
 	struct dnvme_member_seal seal;
 };
 
@@ -142,6 +176,20 @@ struct dnvme_member_region {
 struct dnvme_member_map {
 	struct dnvme_member_header header;
 	struct dnvme_member_region region[DNVME_MEMBER_GROUP_REGIONS];
+};
+
+#define DNVME_MEMBER_SECTOR_CELLS	64
+#define DNVME_MEMBER_CELL_MAP_SLOTS	32
+
+struct dnvme_member_cells {
+	__le32 piece[DNVME_MEMBER_SECTOR_CELLS];	/* 0: free; else piece + 1 */
+	__u8 reserved[240];
+	struct dnvme_member_seal seal;
+};
+
+/* One block, with two copies. Only the cells of packed slots are valid. */
+struct dnvme_member_cell_map {
+	struct dnvme_member_cells sector[8];
 };
 
 #define DNVME_MEMBER_STATE_UNWRITTEN	0
@@ -160,7 +208,7 @@ struct dnvme_member_sums {
 	struct dnvme_member_seal seal;
 };
 
-/* One block, for two extents. */
+/* One block, for two slots. */
 struct dnvme_member_table {
 	struct dnvme_member_sums sector[DNVME_MEMBER_TABLE_SECTORS];
 };

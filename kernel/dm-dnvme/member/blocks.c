@@ -9,6 +9,7 @@
 #define DNVME_METADATA_RESERVE 16
 
 static_assert(sizeof(struct dnvme_member_map) == DNVME_MEMBER_BLOCK);
+static_assert(sizeof(struct dnvme_member_cell_map) == DNVME_MEMBER_BLOCK);
 static_assert(sizeof(struct dnvme_member_table) == DNVME_MEMBER_BLOCK);
 static_assert(sizeof(struct dnvme_block) * DNVME_MEMBER_EXTENT_BLOCKS <= DNVME_MEMBER_BLOCK);
 static_assert(DNVME_MEMBER_EXTENT_BLOCKS <= BIO_MAX_VECS);
@@ -132,7 +133,7 @@ void dnvme_seal_block(const struct dnvme_member *m, void *data, sector_t positio
 	for (i = 0; i < DNVME_BLOCK_SECTORS; i++, data += SECTOR_SIZE) {
 		struct dnvme_member_seal *seal = data + DNVME_SEAL_OFFSET;
 
-		seal->generation = cpu_to_le64(READ_ONCE(m->generation));
+		seal->generation = cpu_to_le64(atomic64_read(&m->generation));
 		seal->crc = cpu_to_le32(dnvme_sector_crc(m, data, position + i));
 	}
 }
@@ -206,13 +207,13 @@ u32 dnvme_bio_crc(struct bio *bio, struct bvec_iter *iter)
 	return crc;
 }
 
-bool dnvme_bio_is_zero(struct bio *bio)
+bool dnvme_bio_is_zero(struct bio *bio, struct bvec_iter start)
 {
 	struct bvec_iter iter;
 	struct bio_vec vec;
 	bool is_zero = true;
 
-	bio_for_each_segment(vec, bio, iter) {
+	__bio_for_each_segment(vec, bio, iter, start) {
 		void *data;
 
 		if (vec.bv_page == ZERO_PAGE(0))

@@ -16,7 +16,8 @@ struct dnvme_block {
 	void *data;
 	u32 crc;		/* dnvme_crc() that the data has, or must have */
 	u8 verdict;		/* enum dnvme_member_verdict */
-	bool is_new;		/* it is written, and its checksum must be stored */
+	bool is_new;		/* it is written, and @crc and @state must be stored */
+	u8 state;		/* DNVME_MEMBER_STATE_* */
 };
 
 /* Up to one extent. */
@@ -46,13 +47,24 @@ void dnvme_metadata_free(void *data);
 
 /* Does not sleep. Returns false if there is no memory. */
 bool dnvme_buffer_try_alloc(struct dnvme_buffer *buffer, unsigned int count);
-/* May sleep. The caller must own no other buffer, and no range lock. */
+/* May sleep. The caller must own no other buffer, and no lock. */
 void dnvme_buffer_alloc(struct dnvme_buffer *buffer, unsigned int count);
 void dnvme_buffer_free(struct dnvme_buffer *buffer);
 
 static inline u32 dnvme_crc(const void *data)
 {
 	return crc32c(~0U, data, DNVME_MEMBER_BLOCK);
+}
+
+/* Make @block new, with the data that it has. A sparse member does not keep zeroes. */
+static inline void dnvme_block_renew(const struct dnvme_member *m, struct dnvme_block *block)
+{
+	block->crc = dnvme_crc(block->data);
+	block->is_new = true;
+	block->state = DNVME_MEMBER_STATE_WRITTEN;
+	if (unlikely(block->crc == m->zero_crc) && m->is_sparse &&
+	    !memchr_inv(block->data, 0, DNVME_MEMBER_BLOCK))
+		block->state = DNVME_MEMBER_STATE_UNWRITTEN;
 }
 
 /* A stored checksum is dnvme_crc() XOR this value. */
@@ -73,7 +85,7 @@ void dnvme_bio_fetch(struct bio *bio, struct bvec_iter *iter, void *data, unsign
 void dnvme_bio_fill(struct bio *bio, struct bvec_iter *iter, const void *data, unsigned int bytes);
 u32 dnvme_bio_crc(struct bio *bio, struct bvec_iter *iter);
 
-bool dnvme_bio_is_zero(struct bio *bio);
+bool dnvme_bio_is_zero(struct bio *bio, struct bvec_iter start);
 
 /* Every write is durable when it completes. */
 #define DNVME_MEMBER_WRITE (REQ_OP_WRITE | REQ_SYNC | REQ_IDLE | REQ_FUA)

@@ -4,92 +4,24 @@
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
-#include "../break.h"
+#include "maps.h"
 #include "regions.h"
 #include "sums.h"
 
 /* A region stays dirty for so many ticks of one second after its last write. */
 #define DNVME_IDLE_TICKS 10
 
-/* The maps of so many groups are read at the same time. */
-#define DNVME_LOAD_GROUPS 32U
-
-static const unsigned int dnvme_map_blocks[] = { DNVME_MEMBER_FIRST_MAP, DNVME_MEMBER_SECOND_MAP };
-
-static unsigned int dnvme_region_number(const struct dnvme_member *m,
-					const struct dnvme_region *region)
-{
-	return region - m->region;
-}
-
-/* dnvme_member->region has whole groups, so that a map never refers to a missing region. */
-static struct dnvme_region *dnvme_group_regions(const struct dnvme_member *m, unsigned int group)
-{
-	return &m->region[group * DNVME_MEMBER_GROUP_REGIONS];
-}
+/* ---- Writing maps -------------------------------------------------------- */
 
 static void dnvme_region_changed(struct dnvme_member *m, const struct dnvme_region *region)
 {
 	set_bit(dnvme_region_number(m, region) / DNVME_MEMBER_GROUP_REGIONS, m->changed_groups);
 }
 
-/* The extents of a region that are within the member. */
-static u64 dnvme_region_extents(const struct dnvme_member *m, unsigned int number)
+void dnvme_region_save_later(struct dnvme_member *m, const struct dnvme_region *region)
 {
-	unsigned int first = number * DNVME_MEMBER_REGION_EXTENTS;
-
-	if (first >= m->nr_extents)
-		return 0;
-	return GENMASK_ULL(min(m->nr_extents - first, DNVME_MEMBER_REGION_EXTENTS + 0U) - 1, 0);
-}
-
-/* ---- Writing maps -------------------------------------------------------- */
-
-static void dnvme_region_encode(const struct dnvme_member *m, struct dnvme_region *region,
-				struct dnvme_member_region *entry)
-{
-	unsigned int i, first = dnvme_region_number(m, region) * DNVME_MEMBER_REGION_EXTENTS;
-
-	spin_lock_irq(&region->lock);
-	for (i = 0; i < DNVME_MEMBER_REGION_EXTENTS && (region->mapped || region->marking); i++)
-		entry->extent[i] = cpu_to_le32(first + i + 1);
-	for (i = 0; i < DNVME_REGION_TABLES; i++)
-		entry->sequence[i] = cpu_to_le32(region->sequence[i]);
-	entry->unchecked = cpu_to_le64(region->unchecked);
-	if ((region->dirty || region->marking) && !dnvme_break_mark())
-		entry->flags = cpu_to_le32(DNVME_MEMBER_REGION_DIRTY);
-	spin_unlock_irq(&region->lock);
-}
-
-static void dnvme_group_write(struct dnvme_member *m, struct dnvme_batch *batch, unsigned int group)
-{
-	unsigned int copy, i;
-
-	for (copy = 0; copy < ARRAY_SIZE(dnvme_map_blocks); copy++) {
-		sector_t position = dnvme_metadata_position(group, dnvme_map_blocks[copy]);
-		struct dnvme_member_map *map = dnvme_metadata_alloc();
-
-		memset(map, 0, sizeof(*map));
-		map->header.magic = cpu_to_le64(DNVME_MEMBER_MAGIC);
-		map->header.version = cpu_to_le32(DNVME_MEMBER_VERSION);
-		map->header.groups = cpu_to_le32(m->formatted_groups);
-		export_uuid(map->header.uuid, &m->uuid);
-		for (i = 0; i < DNVME_MEMBER_GROUP_REGIONS; i++)
-			dnvme_region_encode(m, dnvme_group_regions(m, group) + i, &map->region[i]);
-		dnvme_seal_block(m, map, position);
-		dnvme_batch_write(m, batch, position, map);
-	}
-}
-
-static blk_status_t dnvme_groups_write(struct dnvme_member *m, unsigned int first, unsigned int end)
-{
-	struct dnvme_batch batch;
-
-	WRITE_ONCE(m->generation, m->generation + 1);
-	dnvme_batch_init(&batch);
-	while (first < end)
-		dnvme_group_write(m, &batch, first++);
-	return dnvme_batch_wait(&batch);
+	dnvme_region_changed(m, region);
+	queue_delayed_work(m->meta_wq, &m->tick, HZ);
 }
 
 /* Write tables in which all blocks are unwritten. */
@@ -117,8 +49,10 @@ static void dnvme_group_begin_marking(struct dnvme_member *m, struct dnvme_batch
 	for (i = 0; i < DNVME_MEMBER_GROUP_REGIONS; i++, region++) {
 		spin_lock_irq(&region->lock);
 		region->marking = region->wanted;
+		if (region->marking && !region->has_tables)
+			region->tables_since = atomic64_read(&m->generation);
 		spin_unlock_irq(&region->lock);
-		if (region->marking && !region->mapped)
+		if (region->marking && !region->has_tables)
 			dnvme_region_write_tables(m, batch, dnvme_region_number(m, region));
 	}
 }
@@ -136,7 +70,9 @@ static void dnvme_group_end_marking(struct dnvme_member *m, unsigned int group, 
 		region->wanted = false;
 		region->error = status;
 		if (!status) {
-			WRITE_ONCE(region->mapped, true);
+			if (!region->has_tables)
+				region->blank = U64_MAX;
+			WRITE_ONCE(region->has_tables, true);
 			region->dirty = true;
 			region->idle_ticks = 0;
 			set_bit(dnvme_region_number(m, region), m->dirty_regions);
@@ -146,17 +82,17 @@ static void dnvme_group_end_marking(struct dnvme_member *m, unsigned int group, 
 }
 
 /*
- * Write the maps of up to DNVME_LOAD_GROUPS changed groups from *@next on. New
+ * Write the maps of up to DNVME_BATCH_GROUPS changed groups from *@next on. New
  * tables must be durable before a map refers to them. A map that cannot be
- * written is not retried, because only a missing dirty mark is unsafe.
+ * written is not retried: a task that depends on it gets the error.
  */
 static void dnvme_groups_save(struct dnvme_member *m, unsigned int *next)
 {
-	unsigned int group[DNVME_LOAD_GROUPS], count = 0, i;
+	unsigned int group[DNVME_BATCH_GROUPS], count = 0, i;
 	struct dnvme_batch batch;
 	blk_status_t status;
 
-	WRITE_ONCE(m->generation, m->generation + 1);
+	atomic64_inc(&m->generation);
 	dnvme_batch_init(&batch);
 	for (; *next < m->nr_groups && count < ARRAY_SIZE(group); ++*next) {
 		if (!test_bit(*next, m->changed_groups))
@@ -169,7 +105,7 @@ static void dnvme_groups_save(struct dnvme_member *m, unsigned int *next)
 
 	dnvme_batch_init(&batch);
 	for (i = 0; i < count && !status; i++)
-		dnvme_group_write(m, &batch, group[i]);
+		dnvme_map_write(m, &batch, group[i]);
 	status = dnvme_batch_wait(&batch) ?: status;
 
 	for (i = 0; i < count; i++)
@@ -179,163 +115,19 @@ static void dnvme_groups_save(struct dnvme_member *m, unsigned int *next)
 
 /* ---- Loading ------------------------------------------------------------- */
 
-/*
- * Read both copies of the maps of @count groups into @block. An unreadable copy
- * becomes zeroes, which are not sealed.
- */
-static blk_status_t dnvme_groups_read(struct dnvme_member *m, unsigned int first,
-				      unsigned int count, struct dnvme_block *block)
-{
-	struct dnvme_batch batch;
-	unsigned int i;
-
-	dnvme_batch_init(&batch);
-	for (i = 0; i < 2 * count; i++)
-		dnvme_batch_read(m, &batch,
-				 dnvme_metadata_position(first + i / 2, dnvme_map_blocks[i % 2]),
-				 block[i].data);
-	if (!dnvme_batch_wait(&batch))
-		return BLK_STS_OK;
-	for (i = 0; i < 2 * count; i++) {
-		sector_t position = dnvme_metadata_position(first + i / 2, dnvme_map_blocks[i % 2]);
-		blk_status_t status = dnvme_blocks_io(m, REQ_OP_READ, position, &block[i], 1);
-
-		if (status && !dnvme_is_block_error(m, status, position, block[i].data))
-			return status;
-		if (status)
-			memset(block[i].data, 0, DNVME_MEMBER_BLOCK);
-	}
-	return BLK_STS_OK;
-}
-
-/*
- * The newer valid one of the two copies of a map sector, or NULL. If they differ,
- * the map is written again.
- */
-static const void *dnvme_newest_sector(struct dnvme_member *m, unsigned int group,
-				       const struct dnvme_block *copies, unsigned int sector)
-{
-	const struct dnvme_member_region *newest = NULL;
-	u64 generation[2] = { };
-	unsigned int i;
-
-	for (i = 0; i < ARRAY_SIZE(generation); i++) {
-		const struct dnvme_member_region *copy = copies[i].data + sector * SECTOR_SIZE;
-		sector_t position = dnvme_metadata_position(group, dnvme_map_blocks[i]) + sector;
-
-		if (!dnvme_sector_is_sealed(m, copy, position)) {
-			atomic64_inc(&m->damaged_metadata);
-			continue;
-		}
-		generation[i] = le64_to_cpu(copy->seal.generation);
-		if (!newest || generation[i] > generation[0])
-			newest = copy;
-		WRITE_ONCE(m->generation, max(m->generation, generation[i]));
-	}
-	if (generation[0] != generation[1])
-		set_bit(group, m->changed_groups);
-	return newest;
-}
-
-/* Without an entry, each table shows by itself whether it is valid. */
-static bool dnvme_region_decode(struct dnvme_member *m, struct dnvme_region *region,
-				const struct dnvme_member_region *entry)
-{
-	unsigned int i, number = dnvme_region_number(m, region);
-
-	region->mapped = !entry || entry->extent[0];
-	region->unchecked = entry ? le64_to_cpu(entry->unchecked) : 0;
-	for (i = 0; i < DNVME_REGION_TABLES; i++)
-		region->sequence[i] = entry ? le32_to_cpu(entry->sequence[i]) : 0;
-	if (!entry)
-		return true;
-	if (le32_to_cpu(entry->flags) & DNVME_MEMBER_REGION_DIRTY)
-		region->unchecked |= dnvme_region_extents(m, number);
-	for (i = 0; i < DNVME_MEMBER_REGION_EXTENTS; i++)
-		if (le32_to_cpu(entry->extent[i]) !=
-		    (region->mapped ? number * DNVME_MEMBER_REGION_EXTENTS + i + 1 : 0))
-			return false;
-	return true;
-}
-
-static blk_status_t dnvme_regions_refuse(struct dnvme_member *m)
-{
-	DMERR_LIMIT("%s: a newer version has written this member; upgrade dm-dnvme",
-		    dnvme_member_name(m));
-	return BLK_STS_IOERR;
-}
-
-static blk_status_t dnvme_regions_read_header(struct dnvme_member *m, struct dnvme_block *block)
-{
-	blk_status_t status = dnvme_groups_read(m, 0, 1, block);
-	const struct dnvme_member_header *header;
-
-	if (status)
-		return status;
-	header = dnvme_newest_sector(m, 0, block, 0);
-	atomic64_set(&m->damaged_metadata, 0);
-	if (header && (le32_to_cpu(header->version) != DNVME_MEMBER_VERSION || header->features))
-		return dnvme_regions_refuse(m);
-	if (header) {
-		m->formatted_groups = le32_to_cpu(header->groups);
-	} else if (m->may_format) {
-		m->formatted_groups = 0;
-	} else {
-		DMERR("%s: no valid header; blocks without a valid table are lost",
-		      dnvme_member_name(m));
-		m->formatted_groups = m->nr_groups;
-	}
-	return BLK_STS_OK;
-}
-
-static blk_status_t dnvme_regions_read_maps(struct dnvme_member *m, struct dnvme_block *block)
-{
-	unsigned int group, i, end = min(m->formatted_groups, m->nr_groups);
-
-	for (group = 0; group < end; group++) {
-		const struct dnvme_block *copies = &block[group % DNVME_LOAD_GROUPS * 2];
-		blk_status_t status = BLK_STS_OK;
-
-		if (copies == block)
-			status = dnvme_groups_read(m, group, min(end - group, DNVME_LOAD_GROUPS),
-						   block);
-		if (status)
-			return status;
-		dnvme_newest_sector(m, group, copies, 0);
-		for (i = 0; i < DNVME_MEMBER_GROUP_REGIONS; i++)
-			if (!dnvme_region_decode(m, dnvme_group_regions(m, group) + i,
-						 dnvme_newest_sector(m, group, copies, 1 + i)))
-				return dnvme_regions_refuse(m);
-	}
-	return BLK_STS_OK;
-}
-
-/* The first header declares the maps valid, so it changes last, even within its own map. */
-static blk_status_t dnvme_regions_format(struct dnvme_member *m)
-{
-	blk_status_t status;
-
-	if (m->formatted_groups >= m->nr_groups)
-		return BLK_STS_OK;
-	status = dnvme_groups_write(m, m->formatted_groups, m->nr_groups);
-	m->formatted_groups = m->nr_groups;
-	return status ?: dnvme_groups_write(m, 0, 1);
-}
-
 static void dnvme_regions_load(struct dnvme_member *m)
 {
-	struct dnvme_buffer buffer;
-	blk_status_t status;
+	blk_status_t status = dnvme_maps_load(m);
 
-	dnvme_buffer_alloc(&buffer, 2 * min(m->nr_groups, DNVME_LOAD_GROUPS));
-	status = dnvme_regions_read_header(m, buffer.block) ?:
-		 dnvme_regions_read_maps(m, buffer.block) ?: dnvme_regions_format(m);
-	dnvme_buffer_free(&buffer);
+	if (!status && m->is_sparse)
+		bitmap_fill(m->idle_regions, m->nr_regions);
 	/* Publishes the regions to dnvme_regions_loaded(). */
 	smp_store_release(&m->state, status ? DNVME_MEMBER_FAILED : DNVME_MEMBER_LOADED);
 	/* Publishes the state to dnvme_regions_wait(). */
 	smp_store_release(&m->load_attempts, m->load_attempts + 1);
 	dnvme_member_wake(m);
+	if (!status && m->is_sparse)
+		queue_delayed_work(m->io_wq, &m->space_work, 0);
 }
 
 blk_status_t dnvme_regions_wait(struct dnvme_member *m)
@@ -389,22 +181,41 @@ bool dnvme_region_try_begin_write(struct dnvme_region *region)
 	return admitted;
 }
 
+/* Wait for a write of the map with the dirty mark. Drops the lock meanwhile. */
+static blk_status_t dnvme_region_mark(struct dnvme_member *m, struct dnvme_region *region)
+	__must_hold(&region->lock)
+{
+	region->wanted = true;
+	dnvme_region_changed(m, region);
+	queue_work(m->meta_wq, &m->map_work);
+	spin_unlock_irq(&region->lock);
+	wait_event_idle(m->wait, !READ_ONCE(region->wanted));
+	queue_delayed_work(m->meta_wq, &m->tick, HZ);
+	spin_lock_irq(&region->lock);
+	return region->error;
+}
+
 blk_status_t dnvme_region_begin_write(struct dnvme_member *m, struct dnvme_region *region)
 {
 	blk_status_t status = BLK_STS_OK;
 
 	spin_lock_irq(&region->lock);
-	while (!status && !dnvme_region_admit(region)) {
-		region->wanted = true;
-		dnvme_region_changed(m, region);
-		queue_work(m->meta_wq, &m->map_work);
-		spin_unlock_irq(&region->lock);
-		wait_event_idle(m->wait, !READ_ONCE(region->wanted));
-		spin_lock_irq(&region->lock);
-		status = region->error;
-	}
+	while (!status && !dnvme_region_admit(region))
+		status = dnvme_region_mark(m, region);
 	spin_unlock_irq(&region->lock);
-	queue_delayed_work(m->meta_wq, &m->tick, HZ);
+	return status;
+}
+
+/* A write of the map that is in flight may lack the changes of the caller. */
+blk_status_t dnvme_region_save(struct dnvme_member *m, struct dnvme_region *region)
+{
+	blk_status_t status;
+
+	spin_lock_irq(&region->lock);
+	if (region->marking)
+		dnvme_region_mark(m, region);
+	status = dnvme_region_mark(m, region);
+	spin_unlock_irq(&region->lock);
 	return status;
 }
 
@@ -432,6 +243,8 @@ static void dnvme_regions_clean(struct dnvme_member *m, unsigned int ticks)
 			region->dirty = false;
 			clear_bit(number, m->dirty_regions);
 			dnvme_region_changed(m, region);
+			if (!region->is_examined)
+				set_bit(number, m->idle_regions);
 		}
 		spin_unlock_irq(&region->lock);
 	}
@@ -445,59 +258,10 @@ static void dnvme_regions_tick(struct work_struct *work)
 
 	dnvme_sums_save(m);
 	dnvme_regions_clean(m, DNVME_IDLE_TICKS);
+	if (m->is_sparse && !bitmap_empty(m->idle_regions, m->nr_regions))
+		queue_delayed_work(m->io_wq, &m->space_work, 0);
 	if (!bitmap_empty(m->dirty_regions, m->nr_regions))
 		queue_delayed_work(m->meta_wq, &m->tick, HZ);
-}
-
-/* ---- Unchecked extents --------------------------------------------------- */
-
-bool dnvme_extent_is_unchecked(const struct dnvme_member *m, u64 block)
-{
-	return READ_ONCE(dnvme_block_region(m, block)->unchecked) & dnvme_extent_bit(block);
-}
-
-/* The region is dirty, and the map that removes the dirty mark saves this change. */
-void dnvme_extent_set_unchecked(struct dnvme_member *m, u64 block)
-{
-	struct dnvme_region *region = dnvme_block_region(m, block);
-	unsigned long flags;
-
-	spin_lock_irqsave(&region->lock, flags);
-	WRITE_ONCE(region->unchecked, region->unchecked | dnvme_extent_bit(block));
-	spin_unlock_irqrestore(&region->lock, flags);
-}
-
-void dnvme_extent_set_checked(struct dnvme_member *m, u64 block)
-{
-	struct dnvme_region *region = dnvme_block_region(m, block);
-
-	spin_lock_irq(&region->lock);
-	WRITE_ONCE(region->unchecked, region->unchecked & ~dnvme_extent_bit(block));
-	spin_unlock_irq(&region->lock);
-	dnvme_region_changed(m, region);
-	queue_delayed_work(m->meta_wq, &m->tick, HZ);
-}
-
-unsigned int dnvme_regions_unchecked(const struct dnvme_member *m, unsigned int first,
-				     unsigned int *next)
-{
-	unsigned int number, count = 0;
-
-	*next = DNVME_MEMBER_NO_EXTENT;
-	for (number = 0; number < m->nr_regions && dnvme_regions_loaded(m); number++) {
-		unsigned int start = number * DNVME_MEMBER_REGION_EXTENTS;
-		u64 extents = READ_ONCE(m->region[number].unchecked);
-
-		extents &= dnvme_region_extents(m, number);
-		count += hweight64(extents);
-		for (; extents && *next == DNVME_MEMBER_NO_EXTENT; extents &= extents - 1) {
-			unsigned int extent = start + __ffs64(extents);
-
-			if (extent >= first)
-				*next = extent;
-		}
-	}
-	return count;
 }
 
 /* ---- Life cycle ---------------------------------------------------------- */
@@ -520,7 +284,7 @@ int dnvme_regions_init(struct dnvme_member *m)
 {
 	unsigned int i;
 
-	m->nr_groups = DIV_ROUND_UP(m->nr_extents, DNVME_MEMBER_GROUP_EXTENTS);
+	m->nr_groups = dnvme_groups_for(m->nr_slots);
 	m->state = DNVME_MEMBER_LOADING;
 	INIT_WORK(&m->map_work, dnvme_regions_map_work);
 	INIT_DELAYED_WORK(&m->tick, dnvme_regions_tick);
@@ -528,8 +292,9 @@ int dnvme_regions_init(struct dnvme_member *m)
 	i = m->nr_groups * DNVME_MEMBER_GROUP_REGIONS;
 	m->region = kvcalloc(i, sizeof(*m->region), GFP_KERNEL | __GFP_NOWARN);
 	m->dirty_regions = kvcalloc(BITS_TO_LONGS(i), sizeof(long), GFP_KERNEL);
+	m->idle_regions = kvcalloc(BITS_TO_LONGS(i), sizeof(long), GFP_KERNEL);
 	m->changed_groups = kvcalloc(BITS_TO_LONGS(m->nr_groups), sizeof(long), GFP_KERNEL);
-	if (!m->region || !m->dirty_regions || !m->changed_groups)
+	if (!m->region || !m->dirty_regions || !m->idle_regions || !m->changed_groups)
 		return -ENOMEM;
 	m->nr_regions = i;
 	for (i = 0; i < m->nr_regions; i++)
@@ -540,6 +305,7 @@ int dnvme_regions_init(struct dnvme_member *m)
 void dnvme_regions_exit(struct dnvme_member *m)
 {
 	kvfree(m->changed_groups);
+	kvfree(m->idle_regions);
 	kvfree(m->dirty_regions);
 	kvfree(m->region);
 }

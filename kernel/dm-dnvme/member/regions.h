@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The maps of a member: formatting, loading, and the dirty marks of its regions.
+ * The dirty marks of the regions, and the work that loads and writes the maps.
  *
  * A write starts only while the dirty mark of its region is durable. The mark is
  * removed only when no write is in flight and all tables of the region are
@@ -34,16 +34,9 @@ bool dnvme_region_try_begin_write(struct dnvme_region *region);
 blk_status_t dnvme_region_begin_write(struct dnvme_member *m, struct dnvme_region *region);
 void dnvme_region_end_write(struct dnvme_region *region);
 
-/* The state of the extent of @block. To set it, the caller must have a registered write. */
-bool dnvme_extent_is_unchecked(const struct dnvme_member *m, u64 block);
-void dnvme_extent_set_unchecked(struct dnvme_member *m, u64 block);
-void dnvme_extent_set_checked(struct dnvme_member *m, u64 block);
-
-/*
- * Count the unchecked extents, and store the first of them from @first on in
- * *@next, or DNVME_MEMBER_NO_EXTENT. The result is 0 until the maps are loaded.
- */
-unsigned int dnvme_regions_unchecked(const struct dnvme_member *m, unsigned int first,
-				     unsigned int *next);
+/* Write the map of a region, and wait. This also makes the region dirty. */
+blk_status_t dnvme_region_save(struct dnvme_member *m, struct dnvme_region *region);
+/* Write it within a second. */
+void dnvme_region_save_later(struct dnvme_member *m, const struct dnvme_region *region);
 
 #endif /* DNVME_MEMBER_REGIONS_H */

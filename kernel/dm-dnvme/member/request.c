@@ -2,47 +2,33 @@
 
 #include "request.h"
 
-bool dnvme_request_is_unwritten(const struct dnvme_request *rq)
-{
-	unsigned int i;
-	u32 crc;
-
-	if (!rq->sums)
-		return true;
-	if (!dnvme_sums_loaded(rq->sums))
-		return false;
-	for (i = 0; i < rq->count; i++)
-		if (dnvme_sums_lookup(rq->sums, rq->block + i, &crc) !=
-		    DNVME_MEMBER_STATE_UNWRITTEN)
-			return false;
-	return true;
-}
-
 void dnvme_request_release(struct dnvme_request *rq)
 {
-	if (rq->is_locked)
-		dnvme_sums_unlock(rq->sums, rq->block, rq->count);
-	if (rq->sums)
-		dnvme_sums_put(rq->sums);
-	if (rq->is_writer)
-		dnvme_region_end_write(dnvme_request_region(rq));
+	dnvme_run_release(&rq->run);
 	if (rq->buffer.count)
 		dnvme_buffer_free(&rq->buffer);
-	rq->is_locked = false;
-	rq->is_writer = false;
-	rq->sums = NULL;
 }
 
 void dnvme_request_end(struct dnvme_request *rq, blk_status_t status)
 {
 	dnvme_request_release(rq);
-	rq->bio->bi_status = status;
-	bio_endio(rq->bio);
+	if (likely(status || !rq->rest)) {
+		rq->bio->bi_status = status;
+		bio_endio(rq->bio);
+		return;
+	}
+	bio_advance_iter(rq->bio, &rq->iter, rq->iter.bi_size);
+	rq->iter.bi_size = rq->rest;
+	rq->run.block += rq->run.count;
+	rq->run.count = DIV_ROUND_UP(rq->rest, DNVME_MEMBER_BLOCK);
+	rq->skip = 0;
+	rq->rest = 0;
+	queue_work(rq->run.m->io_wq, &rq->work);
 }
 
 void dnvme_request_fetch(struct dnvme_request *rq)
 {
-	struct bvec_iter iter = rq->bio->bi_iter;
+	struct bvec_iter iter = rq->iter;
 	unsigned int i, skip = rq->skip;
 
 	for (i = 0; iter.bi_size; i++, skip = 0)
@@ -52,7 +38,7 @@ void dnvme_request_fetch(struct dnvme_request *rq)
 
 void dnvme_request_fill(struct dnvme_request *rq)
 {
-	struct bvec_iter iter = rq->bio->bi_iter;
+	struct bvec_iter iter = rq->iter;
 	unsigned int i, skip = rq->skip;
 
 	for (i = 0; iter.bi_size; i++, skip = 0)
@@ -64,10 +50,10 @@ void dnvme_request_load(struct dnvme_request *rq,
 			void (*done)(struct dnvme_sums_waiter *waiter, blk_status_t status))
 {
 	rq->waiter.done = done;
-	if (likely(dnvme_sums_loaded(rq->sums)))
+	if (likely(dnvme_sums_loaded(rq->run.sums)))
 		done(&rq->waiter, BLK_STS_OK);
 	else
-		dnvme_sums_load(rq->sums, &rq->waiter);
+		dnvme_sums_load(rq->run.sums, &rq->waiter);
 }
 
 static void dnvme_request_stored(struct dnvme_sums_waiter *waiter, blk_status_t status)
@@ -75,16 +61,22 @@ static void dnvme_request_stored(struct dnvme_sums_waiter *waiter, blk_status_t 
 	dnvme_request_end(container_of(waiter, struct dnvme_request, waiter), status);
 }
 
-/* A failed write may have changed the disk, which is then in the same state as after a crash. */
+/*
+ * A failed write may have changed the disk, which is then in the same state as
+ * after a crash. The map that removes the dirty mark of the region saves that.
+ */
 void dnvme_request_commit(struct dnvme_request *rq, blk_status_t status)
 {
+	struct dnvme_run *run = &rq->run;
+
 	if (unlikely(status)) {
-		dnvme_extent_set_unchecked(rq->m, rq->block);
+		dnvme_extent_set_unchecked(run->m, dnvme_block_extent(run->block));
 		dnvme_request_end(rq, status);
 		return;
 	}
 	rq->waiter.done = dnvme_request_stored;
-	dnvme_sums_store(rq->sums, rq->block, &rq->buffer, &rq->waiter);
+	dnvme_sums_store(run->sums, run->place, run->block, rq->buffer.block, run->count,
+			 &rq->waiter);
 }
 
 static void dnvme_request_write_step(struct dnvme_request *rq)
@@ -116,14 +108,15 @@ static void dnvme_request_write_endio(struct bio *bio)
  */
 void dnvme_request_write(struct dnvme_request *rq, struct bio *bio)
 {
+	bool has_data = false;
 	unsigned int i;
 
 	dnvme_request_fetch(rq);
-	for (i = 0; i < rq->count; i++) {
+	for (i = 0; i < rq->run.count; i++) {
 		struct dnvme_block *block = &rq->buffer.block[i];
 
-		block->crc = dnvme_crc(block->data);
-		block->is_new = true;
+		dnvme_block_renew(rq->run.m, block);
+		has_data |= block->state != DNVME_MEMBER_STATE_UNWRITTEN;
 		dnvme_bio_add_block(bio, block->data);
 	}
 	bio->bi_ioprio = rq->bio->bi_ioprio;
@@ -131,5 +124,8 @@ void dnvme_request_write(struct dnvme_request *rq, struct bio *bio)
 	bio->bi_end_io = dnvme_request_write_endio;
 	atomic_set(&rq->pending, 2);
 	dnvme_request_load(rq, dnvme_request_write_loaded);
-	submit_bio_noacct(bio);
+	if (likely(has_data))
+		submit_bio_noacct(bio);
+	else
+		dnvme_request_write_endio(bio);
 }

@@ -5,26 +5,20 @@
 #ifndef DNVME_MEMBER_REQUEST_H
 #define DNVME_MEMBER_REQUEST_H
 
-#include "regions.h"
-#include "sums.h"
+#include "run.h"
 
 /* The value of dnvme_request->window for the data of the member. */
 #define DNVME_NO_WINDOW DNVME_MEMBER_WINDOWS
 
-/* Per-bio data. A request is within one extent. */
+/* Per-bio data. A bio is within one extent, and is served one run after the other. */
 struct dnvme_request {
-	struct dnvme_member *m;
+	struct dnvme_run run;
 	struct bio *bio;		/* its iterator is never advanced */
-	u64 block;			/* the first block that it touches */
-	unsigned int count;		/* of blocks */
-	unsigned int skip;		/* bytes of the first block that precede the bio */
+	struct bvec_iter iter;		/* the part of @bio that is in @run */
+	unsigned int skip;		/* bytes of the first block that precede that part */
+	unsigned int rest;		/* bytes of @bio that follow it; only in the slow path */
 	unsigned int window;		/* enum dnvme_member_window, or DNVME_NO_WINDOW */
-
-	/* The resources that dnvme_request_release() returns. */
-	struct dnvme_sums *sums;
-	bool is_locked;			/* it has the range lock */
-	bool is_writer;			/* it is registered with its region */
-	struct dnvme_buffer buffer;
+	struct dnvme_buffer buffer;	/* may be longer than @run */
 
 	atomic_t pending;		/* the data and the table are transferred in parallel */
 	blk_status_t data_status;
@@ -36,29 +30,23 @@ struct dnvme_request {
 
 static inline bool dnvme_request_is_aligned(const struct dnvme_request *rq)
 {
-	return rq->bio->bi_iter.bi_size == rq->count * DNVME_MEMBER_BLOCK;
-}
-
-static inline struct dnvme_region *dnvme_request_region(const struct dnvme_request *rq)
-{
-	return dnvme_block_region(rq->m, rq->block);
+	return rq->iter.bi_size == rq->run.count * DNVME_MEMBER_BLOCK;
 }
 
 /*
- * Whether all blocks are known to be unwritten. A request without a table must be
- * in a region that was not mapped. No lock is needed, because no block returns to
- * that state.
+ * For a write with the range lock, or without a place. dm-thin zeroes each new
+ * block, and a rebuild copies unused space.
  */
-bool dnvme_request_is_unwritten(const struct dnvme_request *rq);
-
-/* For a write. dm-thin zeroes each new block, and a rebuild copies unused space. */
 static inline bool dnvme_request_changes_nothing(const struct dnvme_request *rq)
 {
-	return dnvme_request_is_unwritten(rq) && dnvme_bio_is_zero(rq->bio);
+	return dnvme_run_is_unwritten(&rq->run, 0, rq->run.count) &&
+	       (!rq->run.sums || dnvme_sums_are_durable(rq->run.sums)) &&
+	       dnvme_bio_is_zero(rq->bio, rq->iter);
 }
 
+/* Release the resources of the run, and the buffer. */
 void dnvme_request_release(struct dnvme_request *rq);
-/* Release the resources, and complete the bio. */
+/* The same. Then complete the bio, or queue the work again for its rest. */
 void dnvme_request_end(struct dnvme_request *rq, blk_status_t status);
 
 /* Copy between the bio and its place in the buffer. */
@@ -70,9 +58,8 @@ void dnvme_request_load(struct dnvme_request *rq,
 			void (*done)(struct dnvme_sums_waiter *waiter, blk_status_t status));
 
 /*
- * The next two end the request. It must have all resources of a write, except
- * for the dirty mark if it writes no data.
- * dnvme_request_write() writes the whole buffer with the empty bio @bio.
+ * The next two end the request. It must have all resources of a write.
+ * dnvme_request_write() writes the whole run with the empty bio @bio.
  * dnvme_request_commit() follows a write of the new blocks that ended with @status.
  */
 void dnvme_request_write(struct dnvme_request *rq, struct bio *bio);

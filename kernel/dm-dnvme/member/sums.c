@@ -124,11 +124,11 @@ static struct dnvme_sums *dnvme_sums_alloc(gfp_t gfp)
 	return dnvme_sums_reuse(0);
 }
 
-static noinline struct dnvme_sums *dnvme_sums_insert(struct dnvme_member *m, u64 block, gfp_t gfp)
+static noinline struct dnvme_sums *dnvme_sums_insert(struct dnvme_member *m, u64 place, gfp_t gfp)
 {
 	struct dnvme_sums *sums, *new = dnvme_sums_alloc(gfp);
-	struct dnvme_region *region = dnvme_block_region(m, block);
-	unsigned int number = block / DNVME_TABLE_BLOCKS;
+	struct dnvme_region *region = dnvme_place_region(m, place);
+	unsigned int number = place / DNVME_TABLE_BLOCKS;
 	unsigned long flags;
 
 	if (!new)
@@ -157,20 +157,20 @@ static noinline struct dnvme_sums *dnvme_sums_insert(struct dnvme_member *m, u64
 	return sums;
 }
 
-struct dnvme_sums *dnvme_sums_get(struct dnvme_member *m, u64 block, gfp_t gfp)
+struct dnvme_sums *dnvme_sums_get(struct dnvme_member *m, u64 place, gfp_t gfp)
 {
-	struct dnvme_region *region = dnvme_block_region(m, block);
+	struct dnvme_region *region = dnvme_place_region(m, place);
 	struct dnvme_sums *sums;
 	unsigned long flags;
 
 	spin_lock_irqsave(&region->lock, flags);
-	sums = *dnvme_sums_slot(region, block / DNVME_TABLE_BLOCKS);
+	sums = *dnvme_sums_slot(region, place / DNVME_TABLE_BLOCKS);
 	if (likely(sums)) {
 		sums->refs++;
 		sums->recent = true;
 	}
 	spin_unlock_irqrestore(&region->lock, flags);
-	return sums ?: dnvme_sums_insert(m, block, gfp);
+	return sums ?: dnvme_sums_insert(m, place, gfp);
 }
 
 void dnvme_sums_put(struct dnvme_sums *sums)
@@ -245,6 +245,7 @@ static void dnvme_sums_verify(struct dnvme_sums *sums, bool was_read)
 		u32 sequence = le32_to_cpu(sector->sequence);
 
 		if (was_read && dnvme_sector_is_sealed(sums->m, sector, position + i) &&
+		    le64_to_cpu(sector->seal.generation) >= sums->region->tables_since &&
 		    (!dnvme_sequence_precedes(sequence, saved) || dnvme_break_sequence())) {
 			if (!dnvme_sequence_precedes(sequence, sums->sequence))
 				sums->sequence = sequence;
@@ -359,7 +360,7 @@ static void dnvme_sums_write_endio(struct bio *bio)
 	spin_lock_irqsave(&region->lock, flags);
 	list_splice_init(&sums->savers, &savers);
 	sums->writing = false;
-	sums->failed = status;
+	WRITE_ONCE(sums->failed, status);
 	sums->changed |= sums->failed;
 	if (!status)
 		*dnvme_sums_saved_sequence(sums) = sums->sequence;
@@ -446,49 +447,77 @@ void dnvme_sums_flush(struct dnvme_member *m)
 
 /* ---- Changes ------------------------------------------------------------- */
 
-static void dnvme_sums_set(struct dnvme_sums *sums, u64 block, u32 crc, u8 state)
+static void dnvme_sums_set(struct dnvme_sums *sums, u64 place, u32 sum, u8 state)
 {
-	unsigned int entry = block % DNVME_TABLE_BLOCKS;
+	unsigned int entry = place % DNVME_TABLE_BLOCKS;
 	struct dnvme_member_sums *sector = &sums->table->sector[entry / DNVME_MEMBER_SECTOR_BLOCKS];
 
 	entry %= DNVME_MEMBER_SECTOR_BLOCKS;
-	WRITE_ONCE(sector->sum[entry], cpu_to_le32(crc ^ dnvme_salt(sums->m, block)));
+	WRITE_ONCE(sector->sum[entry], cpu_to_le32(sum));
 	if (likely(sector->state[entry] == state))
 		return;
 	WRITE_ONCE(sector->state[entry], state);
 	sums->urgent = !dnvme_break_state();
+	if (state == DNVME_MEMBER_STATE_UNWRITTEN) {
+		sums->region->full &= ~dnvme_slot_bit(dnvme_block_extent(place));
+		sums->region->is_examined = false;
+	}
 }
 
-void dnvme_sums_store(struct dnvme_sums *sums, u64 block, const struct dnvme_buffer *buffer,
-		      struct dnvme_sums_waiter *waiter)
+/* Queue the changed table. Returns true if its write will call @waiter. */
+static bool dnvme_sums_changed(struct dnvme_sums *sums, struct dnvme_sums_waiter *waiter)
 {
-	struct dnvme_region *region = sums->region;
-	struct dnvme_member *m = sums->m;
-	bool waits, was_changed;
-	unsigned long flags;
-	unsigned int i;
+	bool waits, was_changed = sums->changed;
 
-	spin_lock_irqsave(&region->lock, flags);
-	for (i = 0; i < buffer->count; i++) {
-		const struct dnvme_block *one = &buffer->block[i];
-
-		if (likely(one->is_new))
-			dnvme_sums_set(sums, block + i, one->crc, DNVME_MEMBER_STATE_WRITTEN);
-		else if (one->verdict == DNVME_BLOCK_BAD)
-			dnvme_sums_set(sums, block + i, one->crc, DNVME_MEMBER_STATE_BAD);
-	}
-	was_changed = sums->changed;
+	lockdep_assert_held(&sums->region->lock);
 	sums->changed = true;
 	waits = sums->urgent || sums->failed || (!was_changed && dnvme_cache_is_overfull());
 	if (waits)
 		list_add_tail(&waiter->link, &sums->waiters);
 	if (!sums->writing && (waits || !was_changed)) {
-		region->unsaved += !was_changed;
+		sums->region->unsaved += !was_changed;
 		dnvme_sums_queue(sums);
 	}
-	if (!was_changed && READ_ONCE(m->nr_lazy) > dnvme_cache_limit() / 4)
-		dnvme_sums_save(m);
+	if (!was_changed && READ_ONCE(sums->m->nr_lazy) > dnvme_cache_limit() / 4)
+		dnvme_sums_save(sums->m);
+	return waits;
+}
+
+void dnvme_sums_store(struct dnvme_sums *sums, u64 place, u64 first,
+		      const struct dnvme_block *block, unsigned int count,
+		      struct dnvme_sums_waiter *waiter)
+{
+	struct dnvme_region *region = sums->region;
+	unsigned long flags;
+	unsigned int i;
+	bool waits;
+
+	spin_lock_irqsave(&region->lock, flags);
+	for (i = 0; i < count; i++) {
+		u32 sum = block[i].crc ^ dnvme_salt(sums->m, first + i);
+
+		if (likely(block[i].is_new))
+			dnvme_sums_set(sums, place + i, sum, block[i].state);
+		else if (block[i].verdict == DNVME_BLOCK_BAD)
+			dnvme_sums_set(sums, place + i, sum, DNVME_MEMBER_STATE_BAD);
+	}
+	waits = dnvme_sums_changed(sums, waiter);
 	spin_unlock_irqrestore(&region->lock, flags);
+	if (!waits)
+		waiter->done(waiter, BLK_STS_OK);
+}
+
+void dnvme_sums_reset(struct dnvme_sums *sums, u64 place, unsigned int count, u8 state,
+		      struct dnvme_sums_waiter *waiter)
+{
+	struct dnvme_region *region = sums->region;
+	bool waits;
+
+	spin_lock_irq(&region->lock);
+	while (count--)
+		dnvme_sums_set(sums, place + count, 0, state);
+	waits = dnvme_sums_changed(sums, waiter);
+	spin_unlock_irq(&region->lock);
 	if (!waits)
 		waiter->done(waiter, BLK_STS_OK);
 }
@@ -496,10 +525,10 @@ void dnvme_sums_store(struct dnvme_sums *sums, u64 block, const struct dnvme_buf
 /* ---- Range lock ---------------------------------------------------------- */
 
 /* @locker is the place of the caller in the queue, or the head of the queue if it has none. */
-static bool dnvme_sums_claim(struct dnvme_sums *sums, u64 block, unsigned int count,
+static bool dnvme_sums_claim(struct dnvme_sums *sums, u64 place, unsigned int count,
 			     struct list_head *locker)
 {
-	unsigned int first = block % DNVME_TABLE_BLOCKS;
+	unsigned int first = place % DNVME_TABLE_BLOCKS;
 	unsigned long flags;
 	bool is_free;
 
@@ -514,30 +543,30 @@ static bool dnvme_sums_claim(struct dnvme_sums *sums, u64 block, unsigned int co
 	return is_free;
 }
 
-bool dnvme_sums_trylock(struct dnvme_sums *sums, u64 block, unsigned int count)
+bool dnvme_sums_trylock(struct dnvme_sums *sums, u64 place, unsigned int count)
 {
-	return dnvme_sums_claim(sums, block, count, &sums->lockers);
+	return dnvme_sums_claim(sums, place, count, &sums->lockers);
 }
 
-void dnvme_sums_lock(struct dnvme_sums *sums, u64 block, unsigned int count)
+void dnvme_sums_lock(struct dnvme_sums *sums, u64 place, unsigned int count)
 {
 	struct list_head locker;
 
 	spin_lock_irq(&sums->region->lock);
 	list_add_tail(&locker, &sums->lockers);
 	spin_unlock_irq(&sums->region->lock);
-	wait_event_idle(sums->m->wait, dnvme_sums_claim(sums, block, count, &locker));
+	wait_event_idle(sums->m->wait, dnvme_sums_claim(sums, place, count, &locker));
 	if (!list_empty_careful(&sums->lockers))
 		dnvme_member_wake(sums->m);
 }
 
-void dnvme_sums_unlock(struct dnvme_sums *sums, u64 block, unsigned int count)
+void dnvme_sums_unlock(struct dnvme_sums *sums, u64 place, unsigned int count)
 {
 	unsigned long flags;
 	bool is_awaited;
 
 	spin_lock_irqsave(&sums->region->lock, flags);
-	bitmap_clear(sums->locked, block % DNVME_TABLE_BLOCKS, count);
+	bitmap_clear(sums->locked, place % DNVME_TABLE_BLOCKS, count);
 	is_awaited = !list_empty(&sums->lockers);
 	spin_unlock_irqrestore(&sums->region->lock, flags);
 	if (unlikely(is_awaited))
@@ -552,7 +581,7 @@ void dnvme_sums_add_member(struct dnvme_member *m)
 	INIT_LIST_HEAD(&m->due);
 	INIT_WORK(&m->table_work, dnvme_sums_table_work);
 	spin_lock_irq(&dnvme_cache_lock);
-	WRITE_ONCE(dnvme_cached_extents, dnvme_cached_extents + m->nr_extents);
+	WRITE_ONCE(dnvme_cached_extents, dnvme_cached_extents + m->nr_slots);
 	spin_unlock_irq(&dnvme_cache_lock);
 }
 
@@ -575,6 +604,6 @@ void dnvme_sums_remove_member(struct dnvme_member *m)
 		cond_resched();
 	}
 	spin_lock_irq(&dnvme_cache_lock);
-	WRITE_ONCE(dnvme_cached_extents, dnvme_cached_extents - m->nr_extents);
+	WRITE_ONCE(dnvme_cached_extents, dnvme_cached_extents - m->nr_slots);
 	spin_unlock_irq(&dnvme_cache_lock);
 }

@@ -50,10 +50,10 @@ void dnvme_sums_add_member(struct dnvme_member *m);
 void dnvme_sums_remove_member(struct dnvme_member *m);
 
 /*
- * Take a reference to the table of @block, whose region must be mapped. Returns
+ * Take a reference to the table of @place, whose region must have tables. Returns
  * NULL if there is no memory.
  */
-struct dnvme_sums *dnvme_sums_get(struct dnvme_member *m, u64 block, gfp_t gfp);
+struct dnvme_sums *dnvme_sums_get(struct dnvme_member *m, u64 place, gfp_t gfp);
 void dnvme_sums_put(struct dnvme_sums *sums);
 
 static inline bool dnvme_sums_loaded(const struct dnvme_sums *sums)
@@ -65,32 +65,43 @@ static inline bool dnvme_sums_loaded(const struct dnvme_sums *sums)
 void dnvme_sums_load(struct dnvme_sums *sums, struct dnvme_sums_waiter *waiter);
 
 /*
- * The state of a block in a loaded table, and the dnvme_crc() of its data. The
- * two are consistent only under the range lock.
+ * The state of a place in a loaded table, and its stored checksum. The two are
+ * consistent only under the range lock.
  */
-static inline u8 dnvme_sums_lookup(const struct dnvme_sums *sums, u64 block, u32 *crc)
+static inline u8 dnvme_sums_lookup(const struct dnvme_sums *sums, u64 place, u32 *sum)
 {
-	unsigned int entry = block % DNVME_TABLE_BLOCKS;
+	unsigned int entry = place % DNVME_TABLE_BLOCKS;
 	const struct dnvme_member_sums *sector =
 		&sums->table->sector[entry / DNVME_MEMBER_SECTOR_BLOCKS];
 
 	entry %= DNVME_MEMBER_SECTOR_BLOCKS;
-	*crc = le32_to_cpu(READ_ONCE(sector->sum[entry])) ^ dnvme_salt(sums->m, block);
+	*sum = le32_to_cpu(READ_ONCE(sector->sum[entry]));
 	return READ_ONCE(sector->state[entry]);
 }
 
+/* Whether the disk has the states of a range that the caller has locked. */
+static inline bool dnvme_sums_are_durable(const struct dnvme_sums *sums)
+{
+	return !READ_ONCE(sums->failed);
+}
+
 /*
- * Store the checksums of the new blocks of @buffer, which starts at @block, and
- * the state of its other bad blocks. The table is loaded and the range is locked.
- * @waiter is called when the request may complete, possibly at once.
+ * Store the checksums and states of the new ones of @count blocks, and the state
+ * of the other bad ones. The first of them has the number @first and is at @place.
+ * The table is loaded, and nothing else changes the range. @waiter is called when
+ * the request may complete, possibly at once.
  */
-void dnvme_sums_store(struct dnvme_sums *sums, u64 block, const struct dnvme_buffer *buffer,
+void dnvme_sums_store(struct dnvme_sums *sums, u64 place, u64 first,
+		      const struct dnvme_block *block, unsigned int count,
+		      struct dnvme_sums_waiter *waiter);
+/* The same for places that get a @state without a checksum. */
+void dnvme_sums_reset(struct dnvme_sums *sums, u64 place, unsigned int count, u8 state,
 		      struct dnvme_sums_waiter *waiter);
 
-/* The range lock, for blocks of one table. dnvme_sums_lock() sleeps, and is fair. */
-bool dnvme_sums_trylock(struct dnvme_sums *sums, u64 block, unsigned int count);
-void dnvme_sums_lock(struct dnvme_sums *sums, u64 block, unsigned int count);
-void dnvme_sums_unlock(struct dnvme_sums *sums, u64 block, unsigned int count);
+/* The range lock, for places of one table. dnvme_sums_lock() sleeps, and is fair. */
+bool dnvme_sums_trylock(struct dnvme_sums *sums, u64 place, unsigned int count);
+void dnvme_sums_lock(struct dnvme_sums *sums, u64 place, unsigned int count);
+void dnvme_sums_unlock(struct dnvme_sums *sums, u64 place, unsigned int count);
 
 /* Start to write all changed tables. dnvme_sums_flush() also waits for all table I/O. */
 void dnvme_sums_save(struct dnvme_member *m);

@@ -6,15 +6,9 @@
 #include "../../compat/dm.h"
 #include "fast.h"
 #include "request.h"
+#include "shrink.h"
 #include "substitutes.h"
 #include "target.h"
-
-/* The sectors that the member occupies on its device. */
-static sector_t dnvme_member_span(const struct dnvme_member *m)
-{
-	return (sector_t)(m->nr_extents + DIV_ROUND_UP(m->nr_extents, DNVME_MEMBER_GROUP_EXTENTS)) *
-	       DNVME_EXTENT_SECTORS;
-}
 
 static int dnvme_member_parse_length(struct dnvme_member *m)
 {
@@ -28,6 +22,27 @@ static int dnvme_member_parse_length(struct dnvme_member *m)
 		return -EINVAL;
 	}
 	m->nr_extents = (len - windows) / per_extent;
+	m->nr_slots = m->nr_extents;
+	m->limit = m->nr_extents;
+	return 0;
+}
+
+/* <space> <limit> */
+static int dnvme_member_parse_space(struct dnvme_member *m, char **argv)
+{
+	u64 space, limit;
+
+	if (m->nr_extents > DNVME_MEMBER_SPARSE_EXTENTS_MAX) {
+		m->ti->error = "A sparse member has at most 128 TiB of data";
+		return -EINVAL;
+	}
+	if (dnvme_parse_u64(argv[0], &space) || dnvme_parse_u64(argv[1], &limit) || !limit ||
+	    limit > space || space > DNVME_MEMBER_SPARSE_EXTENTS_MAX) {
+		m->ti->error = "Expected 1 <= limit <= space <= 2^27";
+		return -EINVAL;
+	}
+	m->nr_slots = space;
+	m->limit = limit;
 	return 0;
 }
 
@@ -35,15 +50,18 @@ static int dnvme_member_parse(struct dnvme_member *m, unsigned int argc, char **
 {
 	struct dm_target *ti = m->ti;
 
-	m->may_format = argc == 4 && !strcmp(argv[3], DNVME_MEMBER_OPT_FORMAT);
-	if (argc != 3 && !m->may_format)
-		ti->error = "Expected <dev> <offset> <uuid> [format]";
+	m->may_format = argc > 3 && !strcmp(argv[argc - 1], DNVME_MEMBER_OPT_FORMAT);
+	argc -= m->may_format;
+	m->is_sparse = argc == 6 && !strcmp(argv[3], DNVME_MEMBER_OPT_SPARSE);
+	if (argc != 3 && !m->is_sparse)
+		ti->error = "Expected <dev> <offset> <uuid> [sparse <space> <limit>] [format]";
 	else if (dnvme_parse_u64(argv[1], &m->offset) || m->offset % DNVME_BLOCK_SECTORS)
 		ti->error = "Offset must be a multiple of 8 sectors";
 	else if (strlen(argv[2]) != UUID_STRING_LEN || uuid_parse(argv[2], &m->uuid))
 		ti->error = "Invalid uuid";
 	else
-		return dnvme_member_parse_length(m);
+		return dnvme_member_parse_length(m) ?:
+		       (m->is_sparse ? dnvme_member_parse_space(m, argv + 4) : 0);
 	return -EINVAL;
 }
 
@@ -60,7 +78,7 @@ static int dnvme_member_open(struct dnvme_member *m, const char *path)
 		return r;
 	}
 	size = bdev_nr_sectors(m->dev->bdev);
-	if (m->offset > size || size - m->offset < dnvme_member_span(m))
+	if (m->offset > size || size - m->offset < dnvme_sectors_for(m->nr_slots))
 		ti->error = "Device is too small";
 	else if (bdev_logical_block_size(m->dev->bdev) > DNVME_MEMBER_BLOCK)
 		ti->error = "Logical block size of the device exceeds 4096";
@@ -74,14 +92,17 @@ static int dnvme_member_alloc(struct dnvme_member *m)
 	m->ti->error = "Out of memory";
 	m->io_wq = alloc_workqueue("dm-dnvme-member", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
 	m->meta_wq = alloc_workqueue("dm-dnvme-sums", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
-	return m->io_wq && m->meta_wq ? dnvme_regions_init(m) : -ENOMEM;
+	if (!m->io_wq || !m->meta_wq)
+		return -ENOMEM;
+	dnvme_shrink_init(m);
+	return dnvme_regions_init(m) ?: dnvme_directory_init(m);
 }
 
 /*
  * Also frees a partly constructed target. Teardown order:
  *
  * 1. dm core has waited for all bios;
- * 2. postsuspend has stopped the tick, and has waited for all metadata I/O;
+ * 2. postsuspend has stopped all delayed work, and has waited for all metadata I/O;
  * 3. destroy_workqueue() waits for work items that have completed their last bio;
  * 4. the tables leave the cache, through which other members can reach the regions;
  * 5. nothing uses the memory and the device any more.
@@ -96,13 +117,14 @@ static void dnvme_member_dtr(struct dm_target *ti)
 		destroy_workqueue(m->meta_wq);
 	dnvme_sums_remove_member(m);
 	dnvme_substitutes_clear(m);
+	dnvme_directory_exit(m);
 	dnvme_regions_exit(m);
 	if (m->dev)
 		dm_put_device(ti, m->dev);
 	kfree(m);
 }
 
-/* <dev> <offset> <uuid> [format]. The old table may still be in use, so this reads nothing. */
+/* The old table may still be in use, so this reads nothing. */
 static int dnvme_member_ctr(struct dm_target *ti, unsigned int argc, char **argv)
 {
 	struct dnvme_member *m = kzalloc(sizeof(*m), GFP_KERNEL);
@@ -116,6 +138,9 @@ static int dnvme_member_ctr(struct dm_target *ti, unsigned int argc, char **argv
 	spin_lock_init(&m->lock);
 	mutex_init(&m->substitutes_lock);
 	xa_init(&m->substitutes);
+	xa_init(&m->extents);
+	xa_init(&m->pieces);
+	xa_init(&m->cells);
 	init_waitqueue_head(&m->wait);
 	ti->private = m;
 	ti->per_io_data_size = sizeof(struct dnvme_request);
@@ -124,20 +149,26 @@ static int dnvme_member_ctr(struct dm_target *ti, unsigned int argc, char **argv
 	dnvme_sums_add_member(m);
 	r = r ?: dnvme_member_open(m, argv[0]) ?: dnvme_member_alloc(m) ?:
 		 dm_set_target_max_io_len(ti, DNVME_EXTENT_SECTORS);
-	if (r)
+	if (r) {
 		dnvme_member_dtr(ti);
-	else
-		m->seed = crc32c(~0U, &m->uuid, sizeof(m->uuid));
-	return r;
+		return r;
+	}
+	m->seed = crc32c(~0U, &m->uuid, sizeof(m->uuid));
+	m->zero_crc = dnvme_crc(page_address(ZERO_PAGE(0)));
+	return 0;
 }
 
+/* The two kinds of work queue each other. */
 static void dnvme_member_postsuspend(struct dm_target *ti)
 {
+	dnvme_shrink_suspend(ti->private);
 	dnvme_regions_suspend(ti->private);
+	dnvme_shrink_suspend(ti->private);
 }
 
 static void dnvme_member_resume(struct dm_target *ti)
 {
+	dnvme_shrink_resume(ti->private);
 	dnvme_regions_resume(ti->private);
 }
 
@@ -146,18 +177,21 @@ static void dnvme_member_status(struct dm_target *ti, status_type_t type, unsign
 				char *result, unsigned int maxlen)
 {
 	struct dnvme_member *m = ti->private;
-	unsigned int next, sz = 0;
+	unsigned int sz = 0;
 
 	switch (type) {
 	case STATUSTYPE_INFO:
-		DMEMIT("%c %u %u %lld %lld %lld %lld %lld", READ_ONCE(m->state),
+		DMEMIT("%c %u %u %lld %lld %lld %lld %lld %u %u", READ_ONCE(m->state),
 		       bitmap_weight(m->dirty_regions, m->nr_regions),
-		       dnvme_regions_unchecked(m, 0, &next), atomic64_read(&m->table_reads),
+		       READ_ONCE(m->nr_unchecked), atomic64_read(&m->table_reads),
 		       atomic64_read(&m->table_writes), atomic64_read(&m->failed_reads),
-		       atomic64_read(&m->repaired), atomic64_read(&m->damaged_metadata));
+		       atomic64_read(&m->repaired), atomic64_read(&m->damaged_metadata),
+		       READ_ONCE(m->used_slots), READ_ONCE(m->needed_slots));
 		break;
 	case STATUSTYPE_TABLE:
 		DMEMIT("%s %llu %pUb", m->dev->name, m->offset, &m->uuid);
+		if (m->is_sparse)
+			DMEMIT(" " DNVME_MEMBER_OPT_SPARSE " %u %u", m->nr_slots, m->limit);
 		break;
 	case STATUSTYPE_IMA:
 		*result = '\0';
@@ -170,7 +204,7 @@ static int dnvme_member_iterate_devices(struct dm_target *ti, iterate_devices_ca
 {
 	struct dnvme_member *m = ti->private;
 
-	return fn(ti, m->dev, m->offset, dnvme_member_span(m), data);
+	return fn(ti, m->dev, m->offset, dnvme_sectors_for(m->nr_slots), data);
 }
 
 static void dnvme_member_io_hints(struct dm_target *ti, struct queue_limits *limits)

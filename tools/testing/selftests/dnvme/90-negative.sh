@@ -28,6 +28,9 @@ without checksum 44-checksums.sh "a changed block and a misdirected write are er
 without sequence 44-checksums.sh "a dropped table write exposes neither zeroes nor old data"
 without mark 45-checksums-power-cut.sh "no power cut causes a false error"
 without state 45-checksums-power-cut.sh "each sector has its acknowledged"
+without reuse 48-sparse.sh "the old place of moved data reads as zeroes"
+without duplicate 48-sparse.sh "of two places, the newer one counts"
+without exclusion 48-sparse.sh "moves lose no write"
 without stable 47-checksums-digests.sh "no digest is wrong"
 ! suspend_keeps_order || without order 10-standby.sh "the writes were issued in order of arrival"
 end_negative

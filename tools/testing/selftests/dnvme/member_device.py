@@ -9,8 +9,9 @@ from dmctl import Device
 
 SECTOR, BLOCK, EXTENT = 512, 4096, 1 << 20
 EXTENT_BLOCKS, GROUP_EXTENTS, WINDOWS_START = EXTENT // BLOCK, 448, 1 << 52
-SUMMARY, INSPECT, RAW, REPAIR, REPLACE, SUBSTITUTE = range(6)
+SUMMARY, INSPECT, RAW, REPAIR, REPLACE, SUBSTITUTE, ALLOCATION = range(7)
 VERDICTS = "-GBSL"  # unwritten, good, bad, suspect, lost
+PIECE_BLOCKS, FIRST_CELLS, SECOND_CELLS = 16, BLOCK, 240 * BLOCK
 FIRST_MAP, FIRST_TABLE, SECOND_MAP = 0, 16 * BLOCK, 255 * BLOCK
 UUID = "6ba7b810-9dad-41d1-80b4-00c04fd430c8"
 
@@ -69,12 +70,12 @@ class Member(Direct):
     def unload(self) -> None:
         self.device.exchange("0 8 error")
 
-    def format(self, mib: int) -> None:
+    def format(self, mib: int, options: str = "") -> None:
         """Creates an empty member. Its first extents hold old data."""
         self.unload()
         self.disk.write(0, letters("X", 4 * EXTENT))
         os.fsync(self.disk.file)
-        self.load(mib, "format")
+        self.load(mib, f"{options} format")
 
     def put(self, block: int, text: str) -> None:
         self.write(block * BLOCK, letters(text))
@@ -107,5 +108,12 @@ class Member(Direct):
         return count, None if following == 0xffffffff else following
 
     def counter(self, name: str) -> int:
-        names = "state dirty unchecked table_reads table_writes failed repaired metadata".split()
-        return int(self.device.status()[names.index(name)])
+        names = ("state dirty unchecked table_reads table_writes failed repaired metadata used "
+                 "needed")
+        return int(self.device.status()[names.split().index(name)])
+
+    def allocation(self, first: int, count: int) -> tuple[int, ...]:
+        """For each extent, a bit for each piece that has a place."""
+        data = self.read(window(ALLOCATION, first * EXTENT_BLOCKS), BLOCK)
+        assert data is not None and data[:4] == b"rply"
+        return struct.unpack_from(f"<{count}H", data, 4)
