@@ -11,10 +11,9 @@
 /// Pure.
 namespace dnvme::model {
 
-/// Whether the members of the volume have checksums, or their conversion has begun. Precondition:
-/// it has legs.
+/// Whether the members of the volume have checksums, or their conversion has begun.
 inline bool has_checksums(const v1::Volume& volume) {
-    return volume.legs(0).checksums();
+    return !volume.legs().empty() && volume.legs(0).checksums();
 }
 
 /// Whether the volume has a member without checksums, although the user has not declined them.
