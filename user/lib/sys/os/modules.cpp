@@ -20,6 +20,9 @@ namespace dnvme::sys {
 namespace {
 
 constexpr std::string_view kTargetModule = "dm_dnvme";
+/// The version of release 0.1.0, whose modules stay loaded until a node reboots. The feature level
+/// keeps later functions unused until then.
+constexpr unsigned kLeastTargetMinor = 11;
 
 struct FreeContext {
     void operator()(kmod_ctx* context) const { kmod_unref(context); }
@@ -125,13 +128,13 @@ Status check_target_version(const std::string& version) {
     std::ranges::replace(numbers, '.', ' ');
     WordReader words(numbers);
     if (version.empty() || (words.number<unsigned>() == DNVME_VERSION_MAJOR &&
-                            words.number<unsigned>() >= DNVME_VERSION_MINOR))
+                            words.number<unsigned>() >= kLeastTargetMinor))
         return {};
     return fail(
         Code::precondition,
         fmt::format("dm-dnvme has version {0}, and this dnvmed needs {1}.{2} or a later {1}.x: "
                     "install the dm-dnvme-dkms of its release, and reboot if the old one is loaded",
-                    version, DNVME_VERSION_MAJOR, DNVME_VERSION_MINOR));
+                    version, DNVME_VERSION_MAJOR, kLeastTargetMinor));
 }
 
 std::string module_name(std::string_view name) {

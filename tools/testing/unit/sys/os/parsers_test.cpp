@@ -62,13 +62,14 @@ TEST(Modules, NamesAreNormalisedToUnderscores) {
               (std::set<std::string>{"bare", "configfs", "dm_mod"}));
 }
 
-TEST(Modules, TargetMayBeNewerButNotOlder) {
+TEST(Modules, TargetMayBeNewerButNotOlderThanTheLastRelease) {
     constexpr int kMajor = DNVME_VERSION_MAJOR;
     constexpr int kMinor = DNVME_VERSION_MINOR;
     EXPECT_TRUE(check_target_version(""));
     EXPECT_TRUE(check_target_version(fmt::format("{}.{}.0", kMajor, kMinor)));
     EXPECT_TRUE(check_target_version(fmt::format("{}.{}.3", kMajor, kMinor + 10)));
-    EXPECT_FALSE(check_target_version(fmt::format("{}.{}.9", kMajor, kMinor - 1)));
+    EXPECT_TRUE(check_target_version("1.11.0")) << "release 0.1.0";
+    EXPECT_FALSE(check_target_version("1.10.9"));
     EXPECT_FALSE(check_target_version(fmt::format("{}.{}.0", kMajor + 1, kMinor)));
     EXPECT_FALSE(check_target_version("none"));
 }
