@@ -191,11 +191,12 @@ class CinderTest(SimClusterCase):
         cloud = self.cloud
         volume = cloud.create(volume_type=cloud.volume_type(
             _redundancy="none", _legs="2", _encrypt="<is> True", _include="node=n2",
-            **{"provisioning:type": "thin"}))
+            _checksums="<is> False", **{"provisioning:type": "thin"}))
         shown = self.show(volume)
         self.assertEqual((shown["redundancy"], shown["placement"]["rules"]), ("none", ["node=n2"]))
-        self.assertEqual([(leg["thin"], leg["encrypted"]) for leg in shown["legs"]],
-                         [(True, True)] * 2)
+        self.assertEqual(
+            [(leg["thin"], leg["encrypted"], leg["checksums"]) for leg in shown["legs"]],
+            [(True, True, False)] * 2)
         failed = cloud.create(volume_type=cloud.volume_type(_stripes="2"), status="error")
         self.assertIn("cannot use the extra spec dnvme:stripes=2", cloud.log.read_text())
         cloud.delete(volume, failed)

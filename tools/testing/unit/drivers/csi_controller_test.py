@@ -212,10 +212,9 @@ class CsiControllerTest(SimClusterCase):
                     "redundancy": "raid1:2", "legs": "2", "standbys": "0", "thin": "true",
                     "encrypt": "true", "include": "site=a", "exclude": "rack=1,rack=2",
                     "antiAffinity": "db", "preferredSite": "a", "csi.storage.k8s.io/pvc/name":
-                    "data"}))
-        self.assertEqual([
-            (len(leg["members"]), leg["thin"], leg["encrypted"]) for leg in volume["legs"]],
-                         [(2, True, True)] * 2)
+                    "data", "checksums": "false"}))
+        self.assertEqual([(len(leg["members"]), leg["thin"], leg["encrypted"], leg["checksums"])
+                          for leg in volume["legs"]], [(2, True, True, False)] * 2)
         self.assertEqual((volume["standbys"], volume["labels"]["pvc/name"]), ([], "data"))
         self.assertEqual(sorted(volume["placement"]["rules"]), ["rack!=1", "rack!=2", "site=a"])
         for key, value in (("replicas", "2"), ("thin", "yes"), ("legs", "-1"), ("include", "a"),

@@ -378,6 +378,25 @@ class ChecksumsOnClusterTest(MultiNode):
         self.assertEqual(scrub(second, "volume scrub v1 --rate 1G"), (0, 0))
         self.assertEqual(data.unreadable(), [])
 
+    def test_multi_active_volume_is_converted_under_load(self) -> None:
+        first, second = self.nodes
+        first.ctl("volume create v1 --size 32M --legs 2 --actives 2 --redundancy raid1 "
+                  "--standbys 1 --node store1 --no-checksums --place 0.0=disk1 --place 0.1=disk2 "
+                  "--place 1.0=disk2 --place 1.1=disk1")
+        device, _ = self.connected_volume()
+        data = KnownData(self.host, device)
+        load = Load(self.host, device)
+        first.ctl("volume set v1 --checksums")
+        wait_until("both legs are converted", lambda: all(
+            member.get("checksums") for leg in ("v1/0", "v1/1")
+            for member in first.record(leg)["legs"][0]["members"]))
+        self.wait_whole()
+        load.assert_verified()
+        Region(second, "v1/1", 0, DAMAGE_AT, MIB).overwrite()
+        self.assertEqual(data.unreadable(), [])
+        self.assertEqual(scrub(second), (0, 0))
+        wait_until("the repair is counted", lambda: repaired_bytes(second) == MIB)
+
     def test_corrupt_packet_of_a_host_with_digests_is_sent_again(self) -> None:
         first = self.nodes[0]
         first.ctl("host set host1 --digests")

@@ -18,6 +18,7 @@ from stage.raid import raid_is_idle
 WALK = 500
 SCATTERED = {"bs": 4096, "rw": "randwrite", "io_size": "2M"}
 # Writes garbage after the label of each disk. With zeroes, the parity would already be correct.
+# A member with checksums would hide the garbage.
 LITTER = """
 for serial in $(grep -l ^disk /sys/block/*/serial); do
     yes $RANDOM$RANDOM | dd of=/dev/$(basename $(dirname $serial)) bs=1M seek=1 count=64 \\
@@ -32,7 +33,7 @@ class InterruptedGrowthTest(NodeCase):
     def test_parity_of_the_new_part_is_computed_after_a_power_cut(self) -> None:
         machine = self.node.machine
         machine.run(LITTER)
-        self.node.ctl("volume create v1 --size 32M --redundancy raid5")
+        self.node.ctl("volume create v1 --size 32M --redundancy raid5 --no-checksums")
         wait_until("parity is computed", lambda: raid_is_idle(self.node))
         self.node.limit_resync(CRAWL)
         self.node.ctl("volume resize v1 --size +64M")
@@ -125,7 +126,7 @@ class LostWhileGrowingTest(MultiNode):
         for node in self.nodes:
             node.machine.run(LITTER)
         first.ctl(f"volume create v1 --size 32M --standbys 0 --redundancy {redundancy} "
-                  f"--node store1 {places}")
+                  f"--no-checksums --node store1 {places}")
         device, nqn = self.attached("v1", controllers=1)
         wait_until("parity is computed", lambda: raid_is_idle(first))
         return Load(self.host, device), nqn
@@ -179,7 +180,8 @@ class LostWhileSyncingTest(MultiNode):
             node.machine.run(LITTER)
         first.limit_resync(CRAWL)
         first.ctl("volume create v1 --size 96M --standbys 0 --redundancy raid6 --node store1 "
-                  "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2 --place 0.3=disk1c")
+                  "--place 0.0=disk1 --place 0.1=disk1b --place 0.2=disk2 --place 0.3=disk1c "
+                  "--no-checksums")
         device, nqn = self.attached("v1", controllers=1)
         first.ctl("disk replace disk1b disk2b --rebuild", check=False)
         self.assertEqual([disk for _, disk in self.members(sync="stale")], ["disk2b"])

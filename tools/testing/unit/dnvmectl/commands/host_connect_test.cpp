@@ -134,6 +134,15 @@ TEST_F(HostConnectTest, EveryPortalIsConnectedOnce) {
     EXPECT_THAT(initiator.present, SizeIs(2));
 }
 
+TEST_F(HostConnectTest, NewConnectionsHaveTheDigestSettingOfTheHost) {
+    for (const bool digests : {false, true}) {
+        initiator.present.clear();
+        daemon.hosts.mutable_hosts(0)->mutable_host()->set_digests(digests);
+        ASSERT_TRUE(run(host::connect_host, all_volumes));
+        EXPECT_EQ(std::ranges::count(initiator.present, digests, &host::Connection::digests), 2);
+    }
+}
+
 TEST_F(HostConnectTest, ConnectsAndDisconnectsASnapshot) {
     daemon.snapshot = make_volume_view();
     daemon.snapshot.mutable_volume()->set_name("v1@s1");

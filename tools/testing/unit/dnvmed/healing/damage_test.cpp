@@ -88,6 +88,15 @@ TEST_F(DamageRecordTest, LimitsTheNumberOfRanges) {
     EXPECT_TRUE(volume_.scrub().damage().is_incomplete());
 }
 
+TEST_F(DamageRecordTest, BlocksThatAFullListOmitsCountOnceForEachReport) {
+    DamageReport report = loss();
+    for (int i = 0; i < 2 * kMaxLostRanges; i++) {
+        report.outcome.lost[kPoolMetadata + i * kLostUnit] = {"d0"};
+    }
+    apply_damage(report, volume_, 1);
+    EXPECT_THAT(apply_damage(report, volume_, 1), testing::ElementsAre(testing::Pair("d0", 1)));
+}
+
 TEST_F(DamageRecordTest, MarkersEndAPartialRebuild) {
     v1::LogicalDisk& member = *volume_.mutable_legs(1)->add_members();
     member.set_sync(v1::LogicalDisk::REBUILDING);

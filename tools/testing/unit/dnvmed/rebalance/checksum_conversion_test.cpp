@@ -5,6 +5,7 @@
 #include "model/checksums.h"
 #include "model/feature_level.h"
 #include "model/moves.h"
+#include "model/slices.h"
 #include "rebalance/conversion.h"
 #include "scheduler/new_member.h"
 
@@ -91,6 +92,21 @@ TEST_F(ChecksumConversionTest, LeavesAReserveAndReportsTheLackOfSpaceOnce) {
     ASSERT_TRUE(step());
     EXPECT_TRUE(member(1).has_successor());
     EXPECT_FALSE(member(1).lacks_space_to_convert());
+}
+
+TEST_F(ChecksumConversionTest, CombinesTheFreeSpaceOfTwoDisks) {
+    v1::Disk& second = cluster.disks["second"] = cluster.disks.at("d-n1");
+    second.set_name("second");
+    second.set_uuid("uuid-second");
+    second.set_size_bytes(20 << 20);
+    v1::FoundDisk& found = *statuses.online.at("n1").add_disks();
+    found.set_uuid(second.uuid());
+    found.set_path("/dev/sim1");
+    cluster.disks.at("d-n1").set_size_bytes(31 << 20);
+    member(0).set_size_bytes(20 << 20);
+    ASSERT_TRUE(step());
+    EXPECT_EQ(model::disks_of(member(0).successor()),
+              (std::vector<std::string>{"uuid-n1", "uuid-second"}));
 }
 
 TEST_F(ChecksumConversionTest, ReplacementKeepsTheFormatOfItsMember) {
