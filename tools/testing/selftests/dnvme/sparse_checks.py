@@ -241,37 +241,40 @@ def failed_maps(m: Member) -> None:
     same("until the disk works again", "a0c", "".join(m.get(at(extent)) for extent in range(3)))
 
 
+def churn(m: Member, number: int, stop: threading.Event, errors: list[str]) -> None:
+    """Writes to four extents of its own, and keeps data in at most twelve pieces."""
+    chance, start = random.Random(number), (number + 1) * 1000 * EXTENT
+    expected = bytearray(4 * EXTENT)
+    used: list[int] = []
+    while not stop.is_set():
+        piece = chance.choice(used) if used and chance.random() < 0.6 else chance.randrange(64)
+        offset, data = piece * PIECE, bytes(PIECE)
+        if piece not in used and len(used) == 12:
+            offset = used.pop(chance.randrange(12)) * PIECE
+        else:
+            used += [] if piece in used else [piece]
+            offset += chance.randrange(14) * BLOCK
+            data = chance.randbytes(SECTOR) * chance.choice((8, 9, 16))
+        expected[offset:offset + len(data)] = data
+        first = chance.choice(used) * PIECE
+        try:
+            m.write(start + offset, data)
+            wanted = expected[first:first + 2 * PIECE].ljust(2 * PIECE, b"\0")
+            if m.read(start + first, 2 * PIECE) != wanted:
+                errors.append(f"wrong data at {start + first}")
+        except OSError as error:
+            errors.append(str(error))
+    if m.read(start, 4 * EXTENT) != expected:
+        errors.append(f"wrong data in thread {number}")
+
+
 def stress(m: Member) -> None:
-    """Each thread owns four extents, and has data in at most twelve pieces. The space alternates
-    between plenty and just enough."""
+    """The space alternates between plenty and just enough."""
     create(m, 16)
-    stop, errors = threading.Event(), []
-
-    def work(number: int) -> None:
-        chance, start = random.Random(number), (number + 1) * 1000 * EXTENT
-        expected, used = bytearray(4 * EXTENT), []
-        while not stop.is_set():
-            piece = chance.choice(used) if used and chance.random() < 0.6 else chance.randrange(64)
-            offset, data = piece * PIECE, bytes(PIECE)
-            if piece not in used and len(used) == 12:
-                offset = used.pop(chance.randrange(12)) * PIECE
-            else:
-                used += [] if piece in used else [piece]
-                offset += chance.randrange(14) * BLOCK
-                data = chance.randbytes(SECTOR) * chance.choice((8, 9, 16))
-            expected[offset:offset + len(data)] = data
-            first = chance.choice(used) * PIECE
-            try:
-                m.write(start + offset, data)
-                if m.read(start + first, 2 * PIECE) != expected[first:first + 2 * PIECE].ljust(
-                        2 * PIECE, b"\0"):
-                    errors.append(f"wrong data at {start + first}")
-            except OSError as error:
-                errors.append(str(error))
-        if m.read(start, 4 * EXTENT) != expected:
-            errors.append(f"wrong data in thread {number}")
-
-    threads = [threading.Thread(target=work, args=(number,)) for number in range(4)]
+    stop = threading.Event()
+    errors: list[str] = []
+    threads = [threading.Thread(target=churn, args=(m, number, stop, errors))
+               for number in range(4)]
     for thread in threads:
         thread.start()
     shrunk = []
