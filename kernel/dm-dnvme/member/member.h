@@ -39,7 +39,7 @@ struct dnvme_region {
 	bool wanted;		/* a task waits for the map and its dirty mark */
 	bool marking;		/* they are being written */
 	blk_status_t error;	/* of the last attempt to write them */
-	bool is_examined;	/* for unwritten slots, after the last allocation or zeroing */
+	bool is_examined;	/* shrink.c has searched it since its last allocation or zeroing */
 	u8 idle_ticks;		/* since the last write */
 	unsigned int writers;	/* writes in flight */
 	unsigned int unsaved;	/* tables that differ from the disk */
