@@ -41,7 +41,7 @@ class Load:
     """dnvme-torture on the first blocks of a device, until assert_verified()."""
 
     def __init__(self, host: Host, device: str, size: int = 1 << 20, depth: int = 4,
-                 flushes: bool = True, rate: int = RATE, fresh: int = 0) -> None:
+                 flushes: bool = True, rate: int = RATE, fresh: int = 0, hot: int = HOT) -> None:
         """Keeps `depth` writes and `depth` reads in flight. With flushes=False, the load sends
         neither flushes nor FUA writes. If `fresh` is set, the load is instead spread over that many
         bytes that were never written, so that most writes need a new pool mapping."""
@@ -51,7 +51,7 @@ class Load:
         self.history = f"/run/torture-{next(NUMBERS)}"
         durable = [] if flushes else ["--flush", "0", "--fua", "0"]
         where = (["--blocks", str(fresh // BLOCK), "--hot", "0", "--no-fill"] if fresh
-                 else ["--blocks", str(self.blocks), "--hot", str(HOT)])
+                 else ["--blocks", str(self.blocks), "--hot", str(hot)])
         self.command = host.machine.start([
             TORTURE, "run", device, "--history", self.history, *where,
             "--writers", "1", "--readers", "1", "--depth", str(depth), "--rate", str(rate),

@@ -22,8 +22,8 @@ ATTEMPT_S = 2
 REFUSALS = "dmesg | grep -c 'Failed reconnect attempt\\|Removing ctrl\\|Removing controller'; true"
 # The connections that a node still serves. It closes them after a few seconds without traffic.
 CONNECTIONS = "ss -Htn state established 'sport >= 4420 and sport <= 5443' dst {to}"
-# Small enough that the load soon overwrites every block.
-SIZE = 1 << 18
+# The load uses every eighth block, so it overwrites each of them eight times per round.
+SIZE = 1 << 19
 # The in-flight writes from an array to each of its members.
 IN_FLIGHT = """
 for name in $(grep -l ^dnvme-rdata /sys/block/dm-*/dm/name); do
@@ -67,7 +67,7 @@ class Returns(MultiNode):
     def returned(self) -> Load:
         """Makes store1 resend unacknowledged writes after the host has overwritten their blocks."""
         first, second = self.nodes[:2]
-        load = Load(self.host, self.make_volume(), size=SIZE)
+        load = Load(self.host, self.make_volume(), size=SIZE, hot=100)
         wait_until("writes wait for an answer", lambda: self.catch_writes(load))
         first.stop_daemon("KILL")
         first.machine.run(WAIT_FOR_THE_CONNECTION)
@@ -83,7 +83,9 @@ class Returns(MultiNode):
         lose_answers(second, to=first)
         with suppress(TimeoutError):
             wait_until("writes are in flight", lambda: self.in_progress() > 1, ATTEMPT_S)
-            return True
+            # Their responses may have arrived before the rule, and are processed by now.
+            if self.in_progress() > 1:
+                return True
         second.machine.run(ANSWER_AGAIN)
         load.wait_writes()
         self.wait_whole()
