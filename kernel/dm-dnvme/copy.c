@@ -2,6 +2,7 @@
 
 #include <linux/bitmap.h>
 #include <linux/completion.h>
+#include <linux/dm-dnvme-member.h>
 #include <linux/interval_tree_generic.h>
 #include <linux/math64.h>
 #include <linux/mempool.h>
@@ -31,6 +32,7 @@
 enum dnvme_copy_mode {
 	DNVME_COPY_MODE_SPARSE,		/* those that are not zero */
 	DNVME_COPY_MODE_OVERWRITE,	/* all */
+	DNVME_COPY_MODE_ALLOCATED,	/* all, but it skips the batches that no side has */
 	DNVME_COPY_MODE_COMPARE,	/* those that differ from the destination */
 };
 
@@ -89,6 +91,10 @@ struct dnvme_copy {
 	u64 due_ns;			/* earliest start of the next batch */
 	struct rb_root_cached ranges;
 	struct bio_list ready;		/* writes that waited and now hold their lock */
+
+	/* Used by the pass: the batches before extent known_end that a side has allocated. */
+	DECLARE_BITMAP(allocated, DNVME_MEMBER_ALLOCATION_EXTENTS);
+	u64 known_end;
 
 	bool busy;			/* a bio arrived since the last batch; a hint, no lock */
 	struct work_struct write_work;
@@ -431,7 +437,7 @@ static bool dnvme_copy_page_is_needed(const struct dnvme_copy_batch *batch, unsi
 
 	if (batch->mode == DNVME_COPY_MODE_COMPARE)
 		return memcmp(data, page_address(batch->dest_pages[i]), bytes);
-	return batch->mode == DNVME_COPY_MODE_OVERWRITE || memchr_inv(data, 0, bytes);
+	return batch->mode != DNVME_COPY_MODE_SPARSE || memchr_inv(data, 0, bytes);
 }
 
 static void dnvme_copy_batch_endio(struct bio *bio, const struct dm_dev *dev)
@@ -538,6 +544,53 @@ static unsigned int dnvme_copy_batch(struct dnvme_copy *c)
 	return bytes;
 }
 
+static sector_t dnvme_copy_allocation_window(u64 extent)
+{
+	return (DNVME_MEMBER_WINDOWS_START +
+		(extent * DNVME_MEMBER_WINDOWS + DNVME_WINDOW_ALLOCATION) * DNVME_MEMBER_EXTENT) >>
+	       SECTOR_SHIFT;
+}
+
+/* Without an answer, all extents count as allocated. The batch then finds the error. */
+static void dnvme_copy_ask_side(struct dnvme_copy *c, struct dm_dev *dev, u64 extent)
+{
+	struct dnvme_member_allocation *reply = page_address(c->batch->pages[0]);
+	struct bio *bio = c->batch->bios[0];
+	unsigned int i;
+	bool is_valid;
+
+	bio_init(bio, dev->bdev, c->batch->vecs, 1, REQ_OP_READ);
+	bio->bi_iter.bi_sector = dnvme_copy_allocation_window(extent);
+	__bio_add_page(bio, c->batch->pages[0], DNVME_MEMBER_BLOCK, 0);
+	is_valid = !submit_bio_wait(bio) && le32_to_cpu(reply->magic) == DNVME_MEMBER_REPLY_MAGIC;
+	bio_uninit(bio);
+	for (i = 0; i < DNVME_MEMBER_ALLOCATION_EXTENTS; i++)
+		if (!is_valid || reply->pieces[i])
+			__set_bit(i, c->allocated);
+}
+
+/*
+ * The sectors from @first on that the pass can skip. An extent that neither side
+ * had at any time since the start stays the same on both, because both get all
+ * writes.
+ */
+static sector_t dnvme_copy_unallocated(struct dnvme_copy *c, sector_t first)
+{
+	u64 extent = div_u64(first, DNVME_COPY_BATCH_SECTORS);
+	unsigned int at = extent % DNVME_MEMBER_ALLOCATION_EXTENTS;
+	sector_t count;
+
+	static_assert(DNVME_COPY_BATCH_SECTORS * SECTOR_SIZE == DNVME_MEMBER_EXTENT);
+	if (extent >= c->known_end) {
+		bitmap_zero(c->allocated, DNVME_MEMBER_ALLOCATION_EXTENTS);
+		dnvme_copy_ask_side(c, c->source, extent - at);
+		dnvme_copy_ask_side(c, c->dest, extent - at);
+		c->known_end = extent - at + DNVME_MEMBER_ALLOCATION_EXTENTS;
+	}
+	count = find_next_bit(c->allocated, DNVME_MEMBER_ALLOCATION_EXTENTS, at) - at;
+	return min(count * DNVME_COPY_BATCH_SECTORS, c->ti->len - first);
+}
+
 /*
  * Delay the next batch after one that began at @start_ns and wrote @bytes. With
  * other I/O, the pass gets half of the time. Delays are rounded down to ticks,
@@ -616,8 +669,8 @@ static void dnvme_copy_pass_work(struct work_struct *work)
 	struct dnvme_copy *c = container_of(work, struct dnvme_copy, pass_work.work);
 	struct dnvme_copy_batch *batch = c->batch;
 	u64 start_ns = ktime_get_ns();
-	unsigned int noio, bytes;
-	sector_t first, sectors;
+	sector_t first, sectors, skipped = 0;
+	unsigned int noio, bytes = 0;
 
 	spin_lock_irq(&c->lock);
 	dnvme_copy_check_synced(c);
@@ -629,15 +682,23 @@ static void dnvme_copy_pass_work(struct work_struct *work)
 	sectors = min_t(sector_t, sectors, DNVME_COPY_BATCH_SECTORS);
 
 	noio = memalloc_noio_save();
-	if (!dnvme_copy_lock(c, &batch->range, first, sectors))
-		wait_for_completion_state(&batch->locked, TASK_IDLE);
-	dnvme_copy_begin_batch(c);
-	bytes = dnvme_copy_batch(c);
-	dnvme_copy_unlock(c, &batch->range);
+	if (c->mode == DNVME_COPY_MODE_ALLOCATED)
+		skipped = dnvme_copy_unallocated(c, first);
+	if (skipped) {
+		sectors = skipped;
+		batch->failed = false;
+		batch->parks = false;
+	} else {
+		if (!dnvme_copy_lock(c, &batch->range, first, sectors))
+			wait_for_completion_state(&batch->locked, TASK_IDLE);
+		dnvme_copy_begin_batch(c);
+		bytes = dnvme_copy_batch(c);
+		dnvme_copy_unlock(c, &batch->range);
+	}
 	memalloc_noio_restore(noio);
 
 	spin_lock_irq(&c->lock);
-	if (!batch->failed && first == c->copied)
+	if (!batch->failed && first == c->copied && (!skipped || c->state == DNVME_COPY_RUNNING))
 		c->copied += sectors;
 	c->parked = batch->parks;
 	if (c->parked)
@@ -834,6 +895,12 @@ static void dnvme_copy_status(struct dm_target *ti, status_type_t type, unsigned
 	}
 }
 
+static bool dnvme_copy_has_members(const struct dnvme_copy *c)
+{
+	return !c->nr_regions && bdev_nr_bytes(c->source->bdev) > DNVME_MEMBER_WINDOWS_START &&
+	       bdev_nr_bytes(c->dest->bdev) > DNVME_MEMBER_WINDOWS_START;
+}
+
 /* @how is the argument of the message, or NULL. */
 static int dnvme_copy_start(struct dnvme_copy *c, const char *how)
 {
@@ -843,6 +910,8 @@ static int dnvme_copy_start(struct dnvme_copy *c, const char *how)
 	lockdep_assert_held(&c->lock);
 	if (how && !strcmp(how, DNVME_COPY_START_OVERWRITE))
 		mode = DNVME_COPY_MODE_OVERWRITE;
+	else if (how && !strcmp(how, DNVME_COPY_START_ALLOCATED) && dnvme_copy_has_members(c))
+		mode = DNVME_COPY_MODE_ALLOCATED;
 	else if (how && !strcmp(how, DNVME_COPY_START_COMPARE))
 		mode = DNVME_COPY_MODE_COMPARE;
 	else if (how && !only_dirty)

@@ -12,6 +12,7 @@
 #include "../compat/dm.h"
 #include "../compat/workqueue.h"
 #include "admission.h"
+#include "balloon.h"
 #include "break.h"
 #include "copy.h"
 #include "gate.h"
@@ -402,8 +403,13 @@ static int __init dnvme_init(void)
 	r = dnvme_member_init();
 	if (r)
 		goto unregister_copy;
+	r = dnvme_balloon_init();
+	if (r)
+		goto exit_member;
 	return 0;
 
+exit_member:
+	dnvme_member_exit();
 unregister_copy:
 	dm_unregister_target(&dnvme_copy_target);
 unregister:
@@ -419,6 +425,7 @@ destroy_wq:
 
 static void __exit dnvme_exit(void)
 {
+	dnvme_balloon_exit();
 	dnvme_member_exit();
 	dm_unregister_target(&dnvme_copy_target);
 	dm_unregister_target(&dnvme_target);
@@ -440,5 +447,5 @@ MODULE_INFO(dnvme_break, DNVME_BREAK);
 MODULE_ALIAS("dm-" DNVME_COPY_TARGET);
 MODULE_DESCRIPTION("device-mapper targets for striping, I/O fencing, checksums and online copies");
 MODULE_AUTHOR("the dnvme project");
-MODULE_VERSION("1.12.0");
+MODULE_VERSION("1.13.0");
 MODULE_LICENSE("GPL");

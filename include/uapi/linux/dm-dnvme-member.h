@@ -14,7 +14,8 @@
 /*
  * Table line:
  *
- * <start> <len> dnvme-member <dev> <offset> <uuid> [sparse <space> <limit>] [format]
+ * <start> <len> dnvme-member <dev> <offset> <uuid>
+ *	[sparse <space> <limit> <growths>] [format]
  *
  * Status line (INFO). Future versions may append fields to it.
  *
@@ -105,11 +106,14 @@ struct dnvme_member_allocation {
  * @crc: for each block that is unwritten, good or bad, the CRC32C that its data
  *	must have. The initial value is ~0, and the result is not inverted.
  * @verdict: an enum dnvme_member_verdict for each block
+ * @cell: for each piece, the number of the cell that holds it plus 1, or 0. Slot s
+ *	has the cells from 16 * s on, whether or not it is packed.
  */
 struct dnvme_member_report {
 	__le32 magic;
 	__le32 crc[DNVME_MEMBER_EXTENT_BLOCKS];
 	__u8 verdict[DNVME_MEMBER_EXTENT_BLOCKS];
+	__le32 cell[DNVME_MEMBER_EXTENT_PIECES];
 };
 
 /* ---- The format -----------------------------------------------------------
@@ -151,7 +155,8 @@ struct dnvme_member_header {
 	__u8 uuid[16];
 	__le32 groups;		/* that have been formatted; valid in the first group */
 	__le32 span;		/* if sparse, all later slots are free; valid there, too */
-	__u8 reserved[456];
+	__le64 growths;		/* the highest that a table had; valid there, too */
+	__u8 reserved[448];
 	struct dnvme_member_seal seal;
 };
 

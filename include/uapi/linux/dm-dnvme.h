@@ -12,7 +12,7 @@
 
 /* Target version: major for incompatible changes, minor for features, patch for fixes. */
 #define DNVME_VERSION_MAJOR		1
-#define DNVME_VERSION_MINOR		12
+#define DNVME_VERSION_MINOR		13
 #define DNVME_VERSION_PATCH		0
 
 /*
@@ -159,6 +159,7 @@
  */
 #define DNVME_COPY_MSG_START		"start"
 #define DNVME_COPY_START_OVERWRITE	"overwrite"	/* write everything */
+#define DNVME_COPY_START_ALLOCATED	"allocated"	/* members: what either has allocated */
 #define DNVME_COPY_START_COMPARE	"compare"	/* write what differs */
 #define DNVME_COPY_START_CHANGES	"changes"	/* tracked: only the dirty regions */
 /* Tracked: stop using the destination, and mark the regions that are written. */
@@ -173,5 +174,30 @@
 #define DNVME_COPY_SIDE_NONE		"-"
 #define DNVME_COPY_SIDE_SOURCE		"source"
 #define DNVME_COPY_SIDE_DEST		"destination"
+
+/*
+ * The target "dnvme-balloon" makes a thin device hold exactly <size> sectors of
+ * zeroes. It already holds the first <kept>, and nothing from <end> on. Table line:
+ *
+ * <start> <len> dnvme-balloon <thin device> <block sectors> <kept> <size> <end>
+ *
+ * Status line (INFO):
+ *
+ * <state> <sectors that are known to be mapped>
+ */
+#define DNVME_BALLOON_TARGET		"dnvme-balloon"
+
+#define DNVME_BALLOON_DEFLATING		'D'	/* it may have blocks beyond its size */
+#define DNVME_BALLOON_COMMITTING	'C'	/* it has discarded them, and waits for the pool */
+#define DNVME_BALLOON_FILLING		'F'	/* it may lack blocks below its size */
+#define DNVME_BALLOON_FULL		'S'	/* it has its size, and the pool has committed */
+
+/*
+ * The target "dnvme-bypass" maps like "linear", but sends the writes of a balloon
+ * to the same sectors of another device. Table line:
+ *
+ * <start> <len> dnvme-bypass <device> <offset> <device for balloons>
+ */
+#define DNVME_BYPASS_TARGET		"dnvme-bypass"
 
 #endif /* _UAPI_LINUX_DM_DNVME_H */

@@ -69,6 +69,7 @@ void dnvme_map_write(struct dnvme_member *m, struct dnvme_batch *batch, unsigned
 		map->header.features = cpu_to_le32(m->features);
 		map->header.groups = cpu_to_le32(READ_ONCE(m->formatted_groups));
 		map->header.span = cpu_to_le32(READ_ONCE(m->span));
+		map->header.growths = cpu_to_le64(m->growths);
 		export_uuid(map->header.uuid, &m->uuid);
 		for (i = 0; i < DNVME_MEMBER_GROUP_REGIONS; i++)
 			dnvme_region_encode(m, dnvme_group_regions(m, group) + i, &map->region[i]);
@@ -126,6 +127,7 @@ struct dnvme_load {
 	struct dnvme_copies maps;
 	struct dnvme_copies cell_maps;
 	unsigned int span;	/* the entries of later slots are ignored */
+	bool has_grown;		/* the header has fewer growths than the table */
 	bool is_identity;	/* each slot can hold only the extent with its number */
 	bool must_save;		/* the metadata block that was decoded last */
 	u64 unchecked[DNVME_MEMBER_GROUP_REGIONS];	/* slots of the current group */
@@ -413,6 +415,9 @@ static blk_status_t dnvme_header_decode(struct dnvme_load *load,
 			       BLK_STS_OK;
 	if (!m->is_sparse)
 		return dnvme_load_refuse(load, "it is sparse, but the table lacks that option");
+	if (le64_to_cpu(header->growths) > m->growths)
+		return dnvme_load_refuse(load, "it has grown since its record was written");
+	load->has_grown = le64_to_cpu(header->growths) < m->growths;
 	if (m->span > m->nr_slots)
 		return dnvme_load_refuse(load, "its data exceeds the space in the table");
 	m->formatted_groups = dnvme_groups_for(m->span);
@@ -478,7 +483,7 @@ static blk_status_t dnvme_groups_format(struct dnvme_load *load)
 	unsigned int groups = m->is_sparse ? dnvme_groups_for(span) : m->nr_groups;
 	blk_status_t status = m->has_lost_maps ? dnvme_maps_save(m, 0, 1) : BLK_STS_OK;
 
-	if (status || (m->formatted_groups >= groups && m->span == span))
+	if (status || (m->formatted_groups >= groups && m->span == span && !load->has_grown))
 		return status;
 	status = dnvme_maps_save(m, m->formatted_groups - (m->is_sparse && m->formatted_groups),
 				 groups);

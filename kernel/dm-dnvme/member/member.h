@@ -65,6 +65,7 @@ struct dnvme_member {
 	unsigned int nr_extents;
 	unsigned int nr_slots;
 	unsigned int limit;		/* only the slots below it are allocated */
+	u64 growths;			/* the header must not have a higher number */
 	unsigned int nr_regions;
 	unsigned int nr_groups;
 	struct dnvme_region *region;

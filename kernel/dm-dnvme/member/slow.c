@@ -244,6 +244,13 @@ static blk_status_t dnvme_slow_inspect(struct dnvme_request *rq)
 										       block->crc);
 		report->verdict[i] = block->verdict;
 	}
+	for (i = 0; i < DNVME_MEMBER_EXTENT_PIECES; i++) {
+		unsigned int count = 1;
+		u64 place = dnvme_locate(m, first + i * DNVME_PIECE_BLOCKS, &count);
+		u32 cell = place == DNVME_NOWHERE ? 0 : div_u64(place, DNVME_PIECE_BLOCKS) + 1;
+
+		report->cell[i] = cpu_to_le32(cell);
+	}
 	dnvme_slow_reply(rq, report, sizeof(*report));
 	return BLK_STS_OK;
 }

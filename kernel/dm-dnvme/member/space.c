@@ -310,9 +310,17 @@ static unsigned int dnvme_space_ahead(struct dnvme_member *m, unsigned int exten
 	return count;
 }
 
+/* Slot 0 is kept for extent 0, whose superblocks a recovery reads without the maps. */
+static unsigned int dnvme_space_free_slot(struct dnvme_member *m, unsigned int extent)
+{
+	unsigned int slot = find_next_bit(m->free_slots, m->limit, !!extent);
+
+	return slot < m->limit ? slot : find_first_bit(m->free_slots, m->limit);
+}
+
 static blk_status_t dnvme_space_allocate_extent(struct dnvme_member *m, unsigned int extent)
 {
-	unsigned int i, slot = find_first_bit(m->free_slots, m->limit);
+	unsigned int i, slot = dnvme_space_free_slot(m, extent);
 	unsigned int count = dnvme_space_ahead(m, extent, slot);
 	blk_status_t status = BLK_STS_OK;
 

@@ -27,7 +27,7 @@ static int dnvme_member_parse_length(struct dnvme_member *m)
 	return 0;
 }
 
-/* <space> <limit> */
+/* <space> <limit> <growths> */
 static int dnvme_member_parse_space(struct dnvme_member *m, char **argv)
 {
 	u64 space, limit;
@@ -41,6 +41,10 @@ static int dnvme_member_parse_space(struct dnvme_member *m, char **argv)
 		m->ti->error = "Expected 1 <= limit <= space <= 2^27";
 		return -EINVAL;
 	}
+	if (dnvme_parse_u64(argv[2], &m->growths)) {
+		m->ti->error = "Invalid number of growths";
+		return -EINVAL;
+	}
 	m->nr_slots = space;
 	m->limit = limit;
 	return 0;
@@ -52,9 +56,9 @@ static int dnvme_member_parse(struct dnvme_member *m, unsigned int argc, char **
 
 	m->may_format = argc > 3 && !strcmp(argv[argc - 1], DNVME_MEMBER_OPT_FORMAT);
 	argc -= m->may_format;
-	m->is_sparse = argc == 6 && !strcmp(argv[3], DNVME_MEMBER_OPT_SPARSE);
+	m->is_sparse = argc == 7 && !strcmp(argv[3], DNVME_MEMBER_OPT_SPARSE);
 	if (argc != 3 && !m->is_sparse)
-		ti->error = "Expected <dev> <offset> <uuid> [sparse <space> <limit>] [format]";
+		ti->error = "Expected <dev> <offset> <uuid> [sparse <space> <limit> <n>] [format]";
 	else if (dnvme_parse_u64(argv[1], &m->offset) || m->offset % DNVME_BLOCK_SECTORS)
 		ti->error = "Offset must be a multiple of 8 sectors";
 	else if (strlen(argv[2]) != UUID_STRING_LEN || uuid_parse(argv[2], &m->uuid))
@@ -191,7 +195,8 @@ static void dnvme_member_status(struct dm_target *ti, status_type_t type, unsign
 	case STATUSTYPE_TABLE:
 		DMEMIT("%s %llu %pUb", m->dev->name, m->offset, &m->uuid);
 		if (m->is_sparse)
-			DMEMIT(" " DNVME_MEMBER_OPT_SPARSE " %u %u", m->nr_slots, m->limit);
+			DMEMIT(" " DNVME_MEMBER_OPT_SPARSE " %u %u %llu", m->nr_slots, m->limit,
+			       m->growths);
 		break;
 	case STATUSTYPE_IMA:
 		*result = '\0';

@@ -25,12 +25,12 @@ def at(extent: int, piece: int = 0) -> int:
     return extent * EXTENT_BLOCKS + piece * PIECE_BLOCKS
 
 
-def load(m: Member, space: int, limit: int = 0) -> None:
-    m.load(TIB, f"sparse {space} {limit or space}")
+def load(m: Member, space: int, limit: int = 0, growths: int = 0) -> None:
+    m.load(TIB, f"sparse {space} {limit or space} {growths}")
 
 
 def create(m: Member, space: int) -> None:
-    m.format(TIB, f"sparse {space} {space}")
+    m.format(TIB, f"sparse {space} {space} 0")
 
 
 def becomes(condition: Callable[[], bool]) -> bool:
@@ -96,6 +96,10 @@ def allocation(m: Member) -> None:
          m.verdicts(at(9), 34))
     load(m, 2)
     same("a table with too little space is refused", True, fails(lambda: m.get(0)))
+    load(m, 3, growths=1)
+    m.get(0)
+    load(m, 3)
+    same("and one from before a growth", True, fails(lambda: m.get(0)))
     m.load(3)
     same("and so is one that is not sparse", True, fails(lambda: m.get(0)))
 
