@@ -24,8 +24,8 @@ foreach(folder
         lib/placement lib/scheduler lib/store lib/format0
         lib/plan/actions lib/plan/policy lib/plan/desired lib/plan/planner
         lib/sys/os lib/sys/transport lib/sys/tls lib/sys/dm lib/sys/nvmet lib/sys/backend
-        lib/sys/nvme_host lib/sys/blockdev lib/sys/executor
-        lib/sim lib/recovery lib/repair lib/scrub lib/thin lib/stream lib/pki lib/client lib/host
+        lib/sys/nvme_host lib/sys/blockdev lib/repair lib/sys/executor
+        lib/sim lib/recovery lib/scrub lib/thin lib/stream lib/pki lib/client lib/host
         lib/preflight
         dnvmed/runtime dnvmed/inspector dnvmed/healing dnvmed/agent dnvmed/health dnvmed/cluster
         dnvmed/monitors dnvmed/ha dnvmed/rebalance dnvmed/status dnvmed/operations dnvmed/transfer

@@ -85,7 +85,8 @@ Example:
 
 constexpr auto kSnapshotDeleteHelp =
     R"(Detach all hosts first. Clones and other snapshots are not affected. The blocks
-that only this snapshot holds become free in the pools, which do not shrink.
+that only this snapshot holds become free. A mirrored pool returns that space to
+the disks after about a minute.
 
 Example:
   dnvmectl snapshot delete v1@monday --yes)";

@@ -186,6 +186,7 @@ std::vector<std::string> volume_headers(bool owners, bool encryption) {
     if (owners) {
         headers.insert(headers.end(), {"CONTROLLERS", "OWNER", "EPOCH"});
     }
+    headers.emplace_back("USED");
     return headers;
 }
 
@@ -208,6 +209,7 @@ std::vector<Cell> volume_row(const v1::VolumeView& view, bool owners, bool encry
         row.insert(row.end(), {std::to_string(volume.standbys_size() + 1),
                                std::to_string(volume.owner()), std::to_string(volume.epoch())});
     }
+    row.emplace_back(used_text(view, "-"));
     return row;
 }
 

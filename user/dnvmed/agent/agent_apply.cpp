@@ -48,6 +48,12 @@ bool is_awaited_by_migration(const std::string& uuid, const model::Cluster& clus
            });
 }
 
+/// The next run records the new size of a sparse member, or lets it shrink.
+bool changes_limit(const plan::Action& action, const plan::DmDevice& device) {
+    const auto space = plan::member_space(device);
+    return space && (std::holds_alternative<plan::ReloadDm>(action) || space->limit < space->room);
+}
+
 /// Whether @p action lets another run make progress. For example, leg volumes are removed after the
 /// volume above them is erased, and ports after no gate holds I/O any more.
 bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
@@ -60,7 +66,8 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
     }
     if (const plan::DmDevice* device = plan::device_of(action)) {
         return plan::stands_on_copy(*device) ||
-               plan::is_kind(device->uuid, plan::kLinkKind, plan::kCopyKind) ||
+               plan::is_kind(device->uuid, plan::kLinkKind, plan::kCopyKind, plan::kBalloonKind) ||
+               changes_limit(action, *device) ||
                (plan::is_kind(device->uuid, plan::kFrontendKind) && has_waiting_copy(cluster));
     }
     if (const auto* formatted = std::get_if<plan::MarkFormatted>(&action)) {
@@ -87,6 +94,8 @@ bool opens_the_way(const plan::Action& action, const model::Cluster& cluster,
            std::holds_alternative<plan::RecordRelease>(action) ||
            std::holds_alternative<plan::RecordGrowth>(action) ||
            std::holds_alternative<plan::GrowPools>(action) ||
+           std::holds_alternative<plan::RecordBalloon>(action) ||
+           std::holds_alternative<plan::RecordLimit>(action) ||
            std::holds_alternative<plan::MarkCloned>(action) ||
            std::holds_alternative<plan::RecordSnapshot>(action) ||
            std::holds_alternative<plan::AbortSnapshots>(action) ||

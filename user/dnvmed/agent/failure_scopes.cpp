@@ -12,6 +12,7 @@
 #include "model/multi_active.h"
 #include "model/names.h"
 #include "model/owner_change.h"
+#include "model/sparse.h"
 #include "model/topology.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
@@ -56,6 +57,11 @@ std::uint16_t port_id(const plan::RemovePort& action) {
 
 std::uint16_t port_id(const plan::SetAccess& action) {
     return action.port;
+}
+
+/// A balloon that cannot be built must not keep its volume from serving.
+std::string of_balloon(const std::string& leg_set) {
+    return "balloon of " + leg_set;
 }
 
 /// Whether the member is stale, has no receipt, and has no local device above it. The volume need
@@ -224,6 +230,9 @@ std::string FailureScopes::of_pool_growth(const std::string& leg_set) {
 template <class A>
 std::string FailureScopes::of_thin_step(const A& a) const {
     if constexpr (std::same_as<A, plan::CreateThin>) {
+        if (a.thin_id == model::kBalloonThinId) {
+            return of_balloon(device(a.pool_uuid));
+        }
         return a.is_live() ? a.group : device(a.pool_uuid);
     } else if constexpr (std::same_as<A, plan::DeleteThin>) {
         return device(a.pool_uuid);
@@ -246,6 +255,8 @@ std::string FailureScopes::of_store_step(const A& a) const {
         return "copy to " + a.destination_uuid;
     } else if constexpr (std::same_as<A, plan::GrowPools>) {
         return of_pool_growth(volume_of(a.volume_uuid));
+    } else if constexpr (OneOf<A, plan::RecordBalloon, plan::RecordLimit>) {
+        return "space of " + volume_of(a.volume_uuid);
     } else if constexpr (OneOf<A, plan::ForgetVolume, plan::ForgetHost>) {
         return volume_of(a.uuid);
     } else if constexpr (std::same_as<A, plan::ForgetHead>) {
@@ -275,7 +286,10 @@ std::string FailureScopes::of(const plan::Action& action) const {
     return std::visit(
         [this]<class A>(const A& a) -> std::string {
             if constexpr (OnDevice<A>) {
-                return device(a.device.uuid);
+                const std::string& uuid = a.device.uuid;
+                return plan::is_kind(uuid, plan::kBalloonThinKind, plan::kBalloonKind)
+                           ? of_balloon(device(uuid))
+                           : device(uuid);
             } else if constexpr (OnDmUuid<A>) {
                 return device(a.uuid);
             } else if constexpr (OnSubsystem<A>) {

@@ -8,15 +8,19 @@
 
 #include "base/unix_time.h"
 #include "base/uuid.h"
+#include "model/checksums.h"
 #include "model/find_uuid.h"
 #include "model/flatten.h"
 #include "model/growth.h"
 #include "model/leg_sets.h"
 #include "model/migration.h"
+#include "model/moves.h"
 #include "model/multi_active.h"
 #include "model/owner_change.h"
 #include "model/ports.h"
+#include "model/slices.h"
 #include "model/snapshots.h"
+#include "model/sparse.h"
 #include "model/tie_breaker.h"
 #include "plan/layers/thin/pool_layout.h"
 #include "plan/policy/members.h"
@@ -193,17 +197,50 @@ Status run(Draft& draft, const plan::RecordGrowth& action) {
 
 Status run(Draft& draft, const plan::GrowPools& action) {
     const v1::Volume* found = draft.volume(action.volume_uuid);
-    if (found == nullptr || found->legs(0).pool_data_bytes() != action.data_bytes) {
+    if (found == nullptr || model::usable_bytes(found->legs(0)) != action.data_bytes) {
         return {};
     }
     if (found->epoch() != action.epoch) {
         return fail(Code::conflict, kOwnerChanged);
     }
-    auto grown = plan::refill_pools(draft.cluster(), *found);
+    auto grown = plan::refill_pools(draft.cluster(), *found,
+                                    {.used_bytes = action.used_bytes, .unix_ms = unix_now_ms()});
     if (!grown) {
         return pass(grown.error());
     }
     draft.put(*grown);
+    return {};
+}
+
+Status run(Draft& draft, const plan::RecordBalloon& action) {
+    return take_step(draft, action.volume_uuid, action.epoch, [&](v1::Volume& volume) {
+        for (v1::Leg& leg : *volume.mutable_legs()) {
+            if (leg.uuid() == action.leg_uuid && !model::is_held(leg) &&
+                leg.sparse().returned_bytes() == action.size_bytes) {
+                model::record_balloon(leg, action.is_full);
+            }
+        }
+    });
+}
+
+Status run(Draft& draft, const plan::RecordLimit& action) {
+    const v1::Volume* found = draft.volume(action.volume_uuid);
+    if (found == nullptr) {
+        return {};
+    }
+    v1::Volume volume = *found;
+    for (v1::Leg& leg : *volume.mutable_legs()) {
+        model::change_logical_disks(leg, [&](v1::LogicalDisk& member) {
+            if (member.uuid() != action.member_uuid || member.limit_bytes() != action.limit_bytes) {
+                return;
+            }
+            member.set_ready_bytes(action.limit_bytes);
+            if (action.has_shrunk) {
+                model::cut_member(member, model::space_for(true, action.limit_bytes));
+            }
+        });
+    }
+    draft.put(volume);
     return {};
 }
 
@@ -241,7 +278,12 @@ v1::Snapshot::Part* part_in(v1::Snapshot& snapshot, const std::string& leg_set,
 /// Grows the pools of @p source by the space that its volumes need in addition to the new snapshot.
 Status reserve_space(Draft& draft, v1::Volume source, const plan::RecordSnapshot& action) {
     v1::PoolSpace used;
-    used.set_data_bytes(std::min(action.used_data_bytes, source.legs(0).pool_data_bytes()));
+    std::uint64_t balloon = action.used_data_bytes;
+    for (const v1::Leg& leg : source.legs()) {
+        balloon = std::min(balloon, leg.sparse().needs_refill() ? 0 : leg.sparse().zeroed_bytes());
+    }
+    used.set_data_bytes(
+        std::min(action.used_data_bytes - balloon, model::usable_bytes(source.legs(0))));
     used.set_metadata_bytes(
         std::min(action.used_metadata_bytes, source.legs(0).pool_metadata_bytes()));
     plan::note_snapshot_space(draft.cluster(), source, used);

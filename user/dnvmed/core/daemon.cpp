@@ -14,6 +14,7 @@
 #include <spdlog/spdlog.h>
 #include <systemd/sd-daemon.h>
 
+#include "agent/grown_disks.h"
 #include "base/unix_time.h"
 #include "cluster/feature_level.h"
 #include "cluster/store_certificates.h"
@@ -112,7 +113,7 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
               return noted_ ? schedule_of(*noted_, node(), transfers_, unix_now_ms()) : Schedule();
           },
           [this](const Planner& planner, const auto& sink) { operate(planner, false, sink); }),
-      pools_(fail_fast_, *kernel_, runner_, agent_, noted_, damage_, simulated),
+      pools_(fail_fast_, *kernel_, runner_, agent_, noted_, damage_, simulated, config),
       reporter_(thread, reporter_sources()),
       observations_(thread, observation_source()),
       copier_(*indexed_.catalog(), config.node),
@@ -131,7 +132,8 @@ Daemon::Daemon(const Config& config, bool simulated, Identity identity,
                    OwnerChoice(std::chrono::seconds(config.failback_s),
                                std::chrono::seconds(config.timeout_s)),
                    std::chrono::seconds(config.offline_s),
-                   AutoRebuild(std::chrono::seconds(config.replace_after_s)), config.convert),
+                   AutoRebuild(std::chrono::seconds(config.replace_after_s)),
+                   SpaceMoves(std::chrono::seconds(config.rebalance_after_s)), config.convert),
       watch_(observed_, watch_listener()),
       relay_(observed_, registration_, config.node,
              [this](const v1::RelayedRequest& request) { return answer_relayed(*this, request); }) {
@@ -177,6 +179,8 @@ StatusReporter::Sources Daemon::reporter_sources() {
                     triggers_.follow_changes(seen);
                     if (in_place_ && noted_) {
                         pools_.update_inspections();
+                        // The next probe tries again, and DISK_GROWN shows the delay.
+                        std::ignore = record_grown_disks(fail_fast_, *noted_, seen.disks);
                     }
                     observations_.publish(std::make_shared<const Observation>(std::move(seen)),
                                           begin);

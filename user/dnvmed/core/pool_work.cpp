@@ -5,6 +5,7 @@
 
 #include "base/unix_time.h"
 #include "model/find_uuid.h"
+#include "plan/layers/thin/balloon.h"
 #include "plan/layers/thin/thin.h"
 #include "sys/os/thread_pool.h"
 
@@ -29,18 +30,27 @@ Scrubber::StartStep scrub_thread(bool simulated, std::shared_ptr<DamageInbox> in
 
 PoolWork::PoolWork(store::Store& store, sys::Kernel& kernel, TaskRunner& runner, const Agent& agent,
                    const std::optional<store::Loaded>& records, std::shared_ptr<DamageInbox> damage,
-                   bool simulated)
+                   bool simulated, const Config& config)
     : kernel_(kernel),
       runner_(runner),
       agent_(agent),
       noted_(records),
       scrubber_(store, agent.node(), scrub_thread(simulated, std::move(damage))),
       inspector_(agent.node(), simulated ? nullptr : PoolInspector::kernel_listing()),
-      checker_(store, agent.node(), PoolChecker::tools(simulated)) {
+      checker_(store, agent.node(), PoolChecker::tools(simulated)),
+      returner_(store, kernel, agent.node(), std::chrono::seconds(config.return_after_s)),
+      trimmer_(kernel.disks(), std::chrono::seconds(config.discard_after_s)) {
     using Clock = std::chrono::steady_clock;
     runner.add([this] { return scrubber_.run(Clock::now(), unix_now_ms()); });
     runner.add([this] { return inspector_.run(Clock::now()); });
     runner.add([this] { return checker_.run(noted_->cluster, agent_.kernel(), Clock::now()); });
+    runner.add([this] { return returner_.run(*noted_, agent_.space(), Clock::now()); });
+    // After a broken run, the agent may have built devices from newer records than it has kept.
+    runner.add([this] {
+        return agent_.last().broken
+                   ? std::nullopt
+                   : trimmer_.run(agent_.records(), agent_.disks(), agent_.kernel(), Clock::now());
+    });
 }
 
 void PoolWork::cancel_obsolete(const model::Cluster& cluster) {
@@ -83,7 +93,8 @@ Result<v1::PoolAnswer> PoolWork::measure_pools(const std::string& leg_set) {
         if (!used) {
             return fail(Code::conflict, used.error().message());
         }
-        most.set_data_bytes(std::max(most.data_bytes(), used->data_bytes()));
+        most.set_data_bytes(std::max(
+            most.data_bytes(), plan::without_balloon(agent_.kernel(), leg, used->data_bytes())));
         most.set_metadata_bytes(std::max(most.metadata_bytes(), used->metadata_bytes()));
     }
     return answer;

@@ -6,23 +6,26 @@
 #include <string>
 
 #include "agent/agent.h"
+#include "agent/disk_trimmer.h"
 #include "agent/scrubber.h"
+#include "agent/space_returner.h"
 #include "healing/recorder.h"
 #include "inspector/pool_checker.h"
 #include "inspector/pool_inspector.h"
+#include "runtime/config.h"
 #include "tasks/runner.h"
 
 namespace dnvme::daemon {
 
 /// Gives the task runner the background work on the legs that this node owns: scrubs, measurements
-/// of snapshots, and checks and repairs of pools. State thread only.
+/// of snapshots, checks and repairs of pools, and the return of space. State thread only.
 class PoolWork {
   public:
     /// All references must outlive this object. @p records are the newest ones of this node: those
     /// of the agent lack what its last run has written.
     PoolWork(store::Store& store, sys::Kernel& kernel, TaskRunner& runner, const Agent& agent,
              const std::optional<store::Loaded>& records, std::shared_ptr<DamageInbox> damage,
-             bool simulated);
+             bool simulated, const Config& config);
 
     /// These two follow a change of the records or devices. The records must be set.
     void update_scrubs();
@@ -46,6 +49,8 @@ class PoolWork {
     Scrubber scrubber_;
     PoolInspector inspector_;
     PoolChecker checker_;
+    SpaceReturner returner_;
+    DiskTrimmer trimmer_;
 };
 
 }  // namespace dnvme::daemon

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "plan/layers/thin/balloon.h"
 #include "plan/layers/thin/thin.h"
 
 namespace dnvme::daemon {
@@ -31,7 +32,8 @@ std::optional<v1::PoolUsage> pool_usage(const Observation& seen, const v1::Volum
         if (reading == seen.space.end() || pool == seen.kernel.dm.end()) {
             return std::nullopt;
         }
-        const std::uint64_t bytes = reading->second.data_bytes();
+        const std::uint64_t bytes =
+            plan::without_balloon(seen.kernel, leg, reading->second.data_bytes());
         usage.set_used_bytes(usage.used_bytes() + bytes);
         usage.set_fullest_leg_bytes(std::max(usage.fullest_leg_bytes(), bytes));
         usage.set_exhausted(usage.exhausted() || pool->second.is_exhausted);

@@ -18,6 +18,7 @@
 #include "model/pool_repair.h"
 #include "model/redundancy.h"
 #include "model/slices.h"
+#include "model/sparse.h"
 #include "model/topology.h"
 #include "model/validity.h"
 #include "plan/layers/gate/status.h"
@@ -304,12 +305,19 @@ std::optional<std::string> unfinished(const Observation& seen, const v1::Volume&
 
 std::vector<v1::MemberProgress> rebuilds_of(const Observation& seen, const v1::Volume& volume) {
     std::vector<v1::MemberProgress> rebuilds;
-    const auto add = [&](const std::string& uuid, std::uint64_t done, std::uint64_t total) {
-        v1::MemberProgress& added = rebuilds.emplace_back();
-        added.set_uuid(uuid);
-        added.set_percent(static_cast<std::uint32_t>(done * 100 / total));
-    };
     for (const auto& leg : volume.legs()) {
+        // The part of a sparse member beyond its span takes no time.
+        const auto add = [&](const std::string& uuid, std::uint64_t done, std::uint64_t total) {
+            const double scale = leg.has_sparse() && !leg.members().empty()
+                                     ? static_cast<double>(leg.members(0).virtual_bytes()) /
+                                           static_cast<double>(model::span_bytes(leg) + 1)
+                                     : 1;
+            v1::MemberProgress& added = rebuilds.emplace_back();
+            added.set_uuid(uuid);
+            added.set_percent(static_cast<std::uint32_t>(
+                std::min(static_cast<double>(done) * 100 / static_cast<double>(total) * scale,
+                         done < total ? 99.0 : 100.0)));
+        };
         const plan::RaidHealth* raid = plan::raid_health(seen.kernel, leg);
         const bool is_busy = raid != nullptr && !raid->idle && raid->total_sectors != 0;
         if (is_busy && raid->resyncs) {

@@ -10,6 +10,7 @@
 #include "model/layout.h"
 #include "model/owner_change.h"
 #include "model/pool_repair.h"
+#include "model/sparse.h"
 #include "model/topology.h"
 #include "plan/layers/thin/thin.h"
 #include "store/records.h"
@@ -165,6 +166,10 @@ Status PoolChecker::record(const std::string& leg, const Task& task, const v1::P
                          v1::PoolCheck::Verdict_Name(result.verdict()), result.findings());
             repair.set_active(result.verdict() == v1::PoolCheck::INCOMPLETE);
             *repair.mutable_result() = result;
+            if (repaired->sparse().zeroed_bytes() != 0) {
+                repaired->mutable_sparse()->set_needs_refill(true);
+            }
+            model::distrust_balloon(base, *repaired);
             return store::Change(loaded).put(base).commit(store_);
         });
 }

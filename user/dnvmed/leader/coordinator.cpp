@@ -214,6 +214,7 @@ void Coordinator::campaign(store::LeaseId lease) {
             frontends_.forget();
             steering_.forget();
             auto_rebuild_.reset();
+            space_moves_.reset();
         }
         led = *elected;
         if (!led) {
@@ -302,6 +303,10 @@ Status Coordinator::survey(const store::Election& election, std::int64_t revisio
                                          std::chrono::steady_clock::now());
         if (steps.empty() && has_changed) {
             steps = conversion_steps(records_.cluster, records_.statuses, converts_all_);
+        }
+        if (steps.empty()) {
+            steps = space_moves_.steps(records_.cluster, records_.statuses,
+                                       std::chrono::steady_clock::now());
         }
         done = move_parts(election, make_batch(records_.cluster, std::move(steps)));
     }

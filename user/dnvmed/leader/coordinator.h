@@ -19,6 +19,7 @@
 #include "leader/clocks.h"
 #include "rebalance/auto_rebuild.h"
 #include "rebalance/drain.h"
+#include "rebalance/space_moves.h"
 #include "store/election.h"
 #include "store/records.h"
 #include "store/statuses.h"
@@ -51,6 +52,7 @@ std::vector<store::Write> write_offline_markers(const std::set<std::string>& nod
 /// - runs node rebalances (rebalance/node_rebalance.h);
 /// - reinstates fenced frontends (ha/frontend_choice.h);
 /// - replaces lost and failing members (rebalance/auto_rebuild.h);
+/// - moves members that lack space, and evens out the disks (rebalance/space_moves.h);
 /// - gives checksums to older members (rebalance/conversion.h);
 /// - stores the progress and the results of tasks (tasks/recorder.h).
 class Coordinator {
@@ -60,7 +62,7 @@ class Coordinator {
     /// further evidence; 0 disables this rule. For @p converts_all, see conversion_steps().
     Coordinator(store::Store& store, Registration& registration, std::string node,
                 bool replaces_owners, OwnerChoice choice, std::chrono::seconds offline,
-                AutoRebuild auto_rebuild, bool converts_all)
+                AutoRebuild auto_rebuild, SpaceMoves space_moves, bool converts_all)
         : store_(store),
           registration_(registration),
           node_(std::move(node)),
@@ -68,6 +70,7 @@ class Coordinator {
           offline_(offline),
           choice_(std::move(choice)),
           auto_rebuild_(std::move(auto_rebuild)),
+          space_moves_(space_moves),
           converts_all_(converts_all) {}
     Coordinator(const Coordinator&) = delete;
     Coordinator& operator=(const Coordinator&) = delete;
@@ -114,6 +117,7 @@ class Coordinator {
     std::chrono::steady_clock::time_point next_survey_;
     OwnerChoice choice_;
     AutoRebuild auto_rebuild_;
+    SpaceMoves space_moves_;
     const bool converts_all_;
     HostSteering steering_;
     FrontendChoice frontends_;

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
-#include "base/unix_time.h"
 #include "health/node_status.h"
 #include "model/disk_damage.h"
 #include "model/leg_sets.h"
@@ -18,6 +17,7 @@
 #include "model/topology.h"
 #include "model/validity.h"
 #include "rebalance/rebuilds.h"
+#include "rebalance/relocation.h"
 #include "scheduler/new_member.h"
 
 namespace dnvme::daemon {
@@ -80,47 +80,6 @@ std::optional<plan::MemberNumber> find_failing_member(const MoveConditions& cond
     return std::nullopt;
 }
 
-/// Names of the disks on which the replacement would put more members of the leg into one failure
-/// domain than any has now. @p domain_of maps the name of a node to its domain.
-template <class DomainOf>
-std::set<std::string> crowded_disks(const model::Cluster& cluster, const model::Topology& topology,
-                                    const v1::Leg& leg, int lost, const DomainOf& domain_of) {
-    std::map<std::string, int> members;
-    int most = 0;
-    for (const v1::LogicalDisk& member : leg.members()) {
-        most = std::max(most, ++members[domain_of(topology.node_of(member))]);
-    }
-    --members[domain_of(topology.node_of(leg.members(lost)))];
-    std::set<std::string> crowded;
-    for (const auto& [name, disk] : cluster.disks) {
-        if (members[domain_of(disk.node())] >= most) {
-            crowded.insert(name);
-        }
-    }
-    return crowded;
-}
-
-/// An only copy stays on its node if possible, and otherwise in its site. A replica cannot leave
-/// its node.
-Result<v1::LogicalDisk> place_only_copy(const model::Cluster& cluster, const v1::Volume& volume,
-                                        plan::MemberNumber number, std::set<std::string> excluded) {
-    const model::Topology topology(cluster);
-    const std::string node = topology.node_of(volume.legs(number.leg).members(number.member));
-    std::set<std::string> other_nodes = excluded;
-    for (const auto& [name, disk] : cluster.disks) {
-        if (disk.node() != node) {
-            other_nodes.insert(name);
-        }
-        if (topology.site_of(disk.node()) != topology.site_of(node)) {
-            excluded.insert(name);
-        }
-    }
-    auto placed = plan::place_member(cluster, volume, number, other_nodes, unix_now());
-    return placed || volume.has_replica()
-               ? placed
-               : plan::place_member(cluster, volume, number, excluded, unix_now());
-}
-
 /// Drops a successor that waits on a disk for which @p is_bad holds, if the leader has chosen it.
 /// The member then gets another one.
 template <class IsBad, class IsFailing>
@@ -131,43 +90,11 @@ std::optional<Step> drop_stuck_successor(const v1::Volume& volume, const IsBad& 
             const v1::LogicalDisk& member = volume.legs(i).members(j);
             if (member.successor().sync() == v1::LogicalDisk::STALE && is_bad(member.successor()) &&
                 (model::is_converting(member) || is_failing(member))) {
-                Step step{.volume = volume,
-                          .words = {fmt::format("the move of member {}.{} of volume {} is undone",
-                                                i, j, volume.name())}};
-                step.volume.mutable_legs(i)->mutable_members(j)->clear_successor();
-                return step;
+                return without_successor(volume, {.leg = i, .member = j});
             }
         }
     }
     return std::nullopt;
-}
-
-/// An in-sync member of a failing disk stays in use until it has been copied.
-Result<Step> replace_member(const model::Cluster& cluster, v1::Volume volume,
-                            plan::MemberNumber number, bool is_lost,
-                            std::set<std::string> excluded) {
-    const model::Topology topology(cluster);
-    const v1::Leg& leg = volume.legs(number.leg);
-    const v1::LogicalDisk& old = leg.members(number.member);
-    excluded.merge(crowded_disks(cluster, topology, leg, number.member,
-                                 [](const std::string& node) { return node; }));
-    excluded.merge(crowded_disks(cluster, topology, leg, number.member,
-                                 [&](const std::string& node) { return topology.site_of(node); }));
-    auto placed = model::has_raid(volume.redundancy())
-                      ? plan::place_member(cluster, volume, number, excluded, unix_now())
-                      : place_only_copy(cluster, volume, number, excluded);
-    if (!placed) {
-        return pass(placed.error());
-    }
-    const bool copies = !is_lost && old.sync() == v1::LogicalDisk::IN_SYNC;
-    const std::string message =
-        fmt::format("{} is {}: member {}.{} of volume {} {} {}", topology.where(old),
-                    is_lost ? "lost" : "failing", number.leg, number.member, volume.name(),
-                    copies ? "moves to" : "is rebuilt on", topology.where(*placed));
-    const std::string first_node = topology.node_of(volume, 0);
-    (copies ? plan::move_member : plan::replace_member)(volume, number, std::move(*placed));
-    model::settle(cluster, volume, first_node);
-    return Step{.volume = std::move(volume), .words = {message}, .rebuilds = true};
 }
 
 /// Allocates the first unallocated slice of @p volume for which there is space.
@@ -274,7 +201,11 @@ std::vector<Step> AutoRebuild::steps(const model::Cluster& recorded,
         if (!number || attempts-- <= 0) {
             continue;
         }
-        if (auto step = replace_member(cluster, volume, *number, lost.has_value(), unusable)) {
+        const Relocation wanted{.number = *number,
+                                .is_lost = lost.has_value(),
+                                .reason = lost ? "is lost" : "is failing",
+                                .excluded = unusable};
+        if (auto step = relocate(cluster, volume, wanted)) {
             cluster.volumes.at(name) = step->volume;
             found.push_back(std::move(*step));
         } else {

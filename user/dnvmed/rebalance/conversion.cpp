@@ -15,7 +15,9 @@
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/slices.h"
+#include "model/validity.h"
 #include "rebalance/rebuilds.h"
+#include "scheduler/grow_legs.h"
 
 namespace dnvme::daemon {
 
@@ -30,6 +32,30 @@ bool may_convert(const v1::Volume& volume, bool may_begin) {
            !volume.has_retained() && !volume.has_transfer() && !volume.has_origin() &&
            (model::has_checksums(volume) || (may_begin && !volume.scrub().has_current())) &&
            std::ranges::none_of(volume.legs(), model::is_moving);
+}
+
+/// The last step of a conversion, which moves no data.
+bool may_become_sparse(const v1::Volume& volume) {
+    const auto is_converted = [](const v1::Leg& leg) {
+        return !leg.has_sparse() && leg.formatted() && !leg.members().empty() &&
+               plan::can_be_sparse(model::data_bytes(leg.members(0))) &&
+               std::ranges::all_of(model::LogicalDisks(leg), [](const v1::LogicalDisk& member) {
+                   return member.checksums() && member.sync() == v1::LogicalDisk::IN_SYNC;
+               });
+    };
+    return model::has_checksums(volume) && !volume.deleting() && !volume.has_growth() &&
+           std::ranges::all_of(volume.legs(), is_converted);
+}
+
+/// The arrays get their headroom now, and the pools the metadata for a balloon. If the disks lack
+/// the space for that, it comes with the next growth.
+Step sparse_step(const model::Cluster& recorded, v1::Volume volume) {
+    for (v1::Leg& leg : *volume.mutable_legs()) {
+        plan::make_sparse(leg);
+    }
+    auto grown = plan::fit_pools(recorded, volume);
+    return {.volume = grown ? std::move(grown->volume) : volume,
+            .words = {fmt::format("the members of volume {} are sparse now", volume.name())}};
 }
 
 class Converter {
@@ -136,8 +162,16 @@ void begin_conversion(v1::Volume& volume) {
 
 std::vector<Step> conversion_steps(const model::Cluster& recorded, const store::Statuses& statuses,
                                    bool converts_all) {
-    if (model::feature_level(recorded.self) < model::kChecksumLevel ||
-        std::ranges::none_of(recorded.volumes, [&](const auto& entry) {
+    if (model::feature_level(recorded.self) < model::kChecksumLevel) {
+        return {};
+    }
+    // One at a time, because each may allocate space.
+    for (const auto& [name, volume] : model::base_volumes(recorded)) {
+        if (may_become_sparse(volume) && !model::is_invalid(model::Topology(recorded), volume)) {
+            return {sparse_step(recorded, volume)};
+        }
+    }
+    if (std::ranges::none_of(recorded.volumes, [&](const auto& entry) {
             return may_convert(entry.second, converts_all);
         })) {
         return {};

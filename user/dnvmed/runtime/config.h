@@ -50,6 +50,9 @@ struct Config {
     std::uint32_t retry_s = 600;
     std::uint32_t replace_after_s = 1800;   ///< delay of AutoRebuild; 0: never
     bool convert = true;                    ///< older volumes get checksums without a request
+    std::uint32_t return_after_s = 60;      ///< delay of SpaceReturner; 0: never
+    std::uint32_t discard_after_s = 86400;  ///< delay of DiskTrimmer; 0: never
+    std::uint32_t rebalance_after_s = 600;  ///< delay of SpaceMoves; 0: never
     bool automatic = true;                  ///< as leader, change owners automatically
     std::uint32_t failback_s = 0;           ///< delay of automatic failback; 0: never
     std::uint32_t offline_s = 0;            ///< offline time that forces failover; 0: never

@@ -267,8 +267,8 @@ void add_grown_disks(const Observation& seen, v1::NodeStatus& status) {
         if (disk != nullptr && device.size_bytes > disk->size_bytes()) {
             *status.add_problems() = health::problem(
                 health::kDiskGrown, disk->name(),
-                fmt::format("{} has grown by {}, which stays unused until the disk is recreated",
-                            device.path, format_size(device.size_bytes - disk->size_bytes())));
+                fmt::format("{} has grown by {}, which is not recorded yet", device.path,
+                            format_size(device.size_bytes - disk->size_bytes())));
         }
     }
 }

@@ -8,6 +8,7 @@
 #include "model/fields.h"
 #include "model/names.h"
 #include "model/ports.h"
+#include "model/sparse.h"
 
 namespace dnvme::daemon {
 
@@ -63,6 +64,7 @@ v1::VolumeInfo info_of(const v1::Volume& volume) {
         *info.mutable_origin() = volume.origin().source();
     }
     for (int i = 0; i < volume.legs_size(); ++i) {
+        info.mutable_legs(i)->set_pool_data_bytes(model::usable_bytes(volume.legs(i)));
         info.mutable_legs(i)->set_encrypted(volume.legs(i).has_key());
         info.mutable_legs(i)->set_cluster_key_id(volume.legs(i).key().key_id());
     }

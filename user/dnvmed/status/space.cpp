@@ -15,6 +15,7 @@
 #include "model/roles.h"
 #include "model/slices.h"
 #include "model/snapshots.h"
+#include "model/sparse.h"
 #include "model/topology.h"
 #include "scheduler/allocator.h"
 #include "scheduler/grow_legs.h"
@@ -77,7 +78,7 @@ std::uint64_t data_members_of(const v1::Volume& volume) {
 /// The bytes by which each member must grow for its pool to reach the provisioned size.
 std::uint64_t promised_bytes(const v1::Volume& volume, const v1::Leg& leg) {
     const std::uint64_t missing =
-        leg.pool_demand_bytes() - std::min(leg.pool_demand_bytes(), leg.pool_data_bytes());
+        leg.pool_demand_bytes() - std::min(leg.pool_demand_bytes(), model::usable_bytes(leg));
     return missing / data_members_of(volume);
 }
 
@@ -167,14 +168,14 @@ void check_pools(const Observation& seen, const Accounts& accounts, const v1::Vo
     const auto is_nearly_full = [&](std::uint64_t bytes) {
         return usage->fullest_leg_bytes() >= bytes - bytes / kFreeShare;
     };
-    if (model::has_all_blocks(leg) || !is_nearly_full(leg.pool_data_bytes())) {
+    if (model::has_all_blocks(leg) || !is_nearly_full(model::usable_bytes(leg))) {
         return;
     }
     // The growth per member after which the pool would no longer be nearly full.
     const std::uint64_t enough =
-        leg.pool_data_bytes() / (kFreeShare - 1) / data_members_of(volume) + model::kMiB;
+        model::usable_bytes(leg) / (kFreeShare - 1) / data_members_of(volume) + model::kMiB;
     const std::uint64_t reachable =
-        leg.pool_data_bytes() +
+        model::usable_bytes(leg) +
         plan::growth_room(seen.cluster, volume, enough) * data_members_of(volume);
     if (reachable < leg.pool_demand_bytes() && is_nearly_full(reachable)) {
         problems.push_back(health::problem(
@@ -204,7 +205,7 @@ void add_space(const IndexedObservation& index, const v1::Volume& volume, v1::Vo
         add_to(mapped, accounts.mapped(*part));
         add_to(used, used_in(accounts.pools(*part)));
         for (const v1::Leg& leg : part->legs()) {
-            space.set_allocated_bytes(space.allocated_bytes() + leg.pool_data_bytes());
+            space.set_allocated_bytes(space.allocated_bytes() + model::usable_bytes(leg));
         }
         for (const v1::Volume* one : part->last_thin_id() == 0
                                          ? std::vector{part}

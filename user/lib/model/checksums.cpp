@@ -41,9 +41,13 @@ std::uint64_t space_for(bool checksums, std::uint64_t data_bytes) {
     return data_bytes + (checksums ? divide_up(data_bytes, kGroupData) * kGroupMetadata : 0);
 }
 
-std::uint64_t data_bytes(const v1::LogicalDisk& member) {
+std::uint64_t room_bytes(const v1::LogicalDisk& member) {
     const std::uint64_t groups = divide_up(member.size_bytes(), kGroupData + kGroupMetadata);
     return member.size_bytes() - (member.checksums() ? groups * kGroupMetadata : 0);
+}
+
+std::uint64_t data_bytes(const v1::LogicalDisk& member) {
+    return member.virtual_bytes() != 0 ? member.virtual_bytes() : room_bytes(member);
 }
 
 std::uint64_t position_of(const v1::LogicalDisk& member, std::uint64_t data_offset) {

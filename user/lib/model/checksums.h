@@ -23,9 +23,12 @@ void schedule_default_scrubs(v1::Volume& volume, std::int64_t now_unix_s);
 
 /// The disk space that a member needs to hold @p data_bytes.
 std::uint64_t space_for(bool checksums, std::uint64_t data_bytes);
-/// The data that @p member can hold. It is the same for all members of a leg.
+/// The data for which the slices of @p member have room.
+std::uint64_t room_bytes(const v1::LogicalDisk& member);
+/// The size of the data of @p member, as the array sees it. All members of a leg have the same.
 std::uint64_t data_bytes(const v1::LogicalDisk& member);
-/// The position of a byte of data in the concatenated slices of @p member.
+/// The position of a byte of data in the concatenated slices of @p member. For a sparse member,
+/// @p data_offset must be in its first extent, or be a place that the member has reported.
 std::uint64_t position_of(const v1::LogicalDisk& member, std::uint64_t data_offset);
 
 /// The size of the block device of a member. With checksums, it includes the windows.

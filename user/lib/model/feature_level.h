@@ -25,7 +25,7 @@ inline constexpr std::uint32_t kHostViewLevel = 2;
 inline constexpr std::uint32_t kAcceptedDiskLevel = 2;
 /// v1::Flatten::Attempt::resumed_unix_s.
 inline constexpr std::uint32_t kResumedFlattenLevel = 2;
-/// Members with checksums, v1::Damage, and the damage fields of v1::Disk.
+/// Members with checksums, v1::SparseLeg, v1::Damage, and the damage fields of v1::Disk.
 inline constexpr std::uint32_t kChecksumLevel = 2;
 /// v1::Host::digests.
 inline constexpr std::uint32_t kHostDigestLevel = 2;

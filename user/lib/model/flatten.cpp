@@ -169,8 +169,10 @@ v1::Volume on_own_legs(const Cluster& cluster, const v1::Volume& part) {
         scrub.clear_findings();
         scrub.clear_damage();
     }
-    for (v1::EarlierSize& earlier : *volume.mutable_earlier_sizes())
+    for (v1::EarlierSize& earlier : *volume.mutable_earlier_sizes()) {
         earlier.clear_until_member_bytes();
+        earlier.clear_until_growths();
+    }
     volume.set_chunk_bytes(destination.chunk_bytes());
     volume.set_redundancy(destination.redundancy());
     volume.set_members(destination.members());

@@ -3,7 +3,9 @@
 
 #include <algorithm>
 
+#include "model/checksums.h"
 #include "model/controllers.h"
+#include "model/sparse.h"
 
 namespace dnvme::model {
 namespace {
@@ -61,12 +63,13 @@ v1::Volume with_size(v1::Volume volume, std::uint64_t size_bytes) {
     return volume;
 }
 
-void note_resize(v1::Volume& volume, std::uint64_t member_bytes) {
+void note_resize(v1::Volume& volume, const v1::Leg& grown) {
     if (volume.earlier_sizes_size() == kEarlierSizes)
         volume.mutable_earlier_sizes()->DeleteSubrange(0, 1);
     v1::EarlierSize& earlier = *volume.add_earlier_sizes();
     earlier.set_size_bytes(volume.size_bytes());
-    earlier.set_until_member_bytes(member_bytes);
+    earlier.set_until_member_bytes(data_bytes(grown.members(0)));
+    earlier.set_until_growths(grown.sparse().growths());
 }
 
 void begin_growth(v1::Volume& volume) {
@@ -132,7 +135,7 @@ bool is_thin(const v1::Volume& volume) {
 }
 
 bool has_all_blocks(const v1::Leg& leg) {
-    return !leg.thin() || leg.pool_data_bytes() >= leg.pool_demand_bytes() + leg.pool_spare_bytes();
+    return !leg.thin() || usable_bytes(leg) >= leg.pool_demand_bytes() + leg.pool_spare_bytes();
 }
 
 PoolAreas pool_areas(const v1::Leg& leg) {

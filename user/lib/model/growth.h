@@ -29,8 +29,8 @@ std::optional<std::uint64_t> offset_in(const std::vector<Piece>& pieces, std::ui
 /// Returns the volume with a size of @p size_bytes.
 v1::Volume with_size(v1::Volume volume, std::uint64_t size_bytes);
 
-/// Call before the size changes. The new size needs members of @p member_bytes.
-void note_resize(v1::Volume& volume, std::uint64_t member_bytes);
+/// Call before the size changes. The new size needs legs that have grown like @p grown.
+void note_resize(v1::Volume& volume, const v1::Leg& grown);
 
 /// Call before a resize. Starts progress tracking (v1::Growth) for a multi-node volume.
 void begin_growth(v1::Volume& volume);

@@ -6,6 +6,7 @@
 #include "base/uuid.h"
 #include "model/controllers.h"
 #include "model/find_uuid.h"
+#include "model/sparse.h"
 #include "model/unknown_fields.h"
 
 namespace dnvme::model {
@@ -14,7 +15,7 @@ namespace {
 using Device = v1::VolumeRecord::Device;
 
 /// The limit of dm-thin.
-constexpr std::uint32_t kMaxThinId = (1U << 24U) - 1;
+constexpr std::uint32_t kMaxThinId = kBalloonThinId - 1;
 
 /// Copies in either direction between v1::Volume and v1::LegSet.
 template <class From, class To>

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "base/uuid.h"
-#include "model/checksums.h"
 #include "model/controllers.h"
 #include "model/flatten.h"
 #include "model/frontends.h"
@@ -80,18 +79,18 @@ std::vector<v1::Volume> scattered(const Cluster& cluster, const v1::Volume& volu
     for (const v1::Volume* frontend : frontends_of(cluster, volume)) {
         v1::Volume& top = all.emplace_back(*frontend);
         begin_growth(top);
-        note_resize(top, grown.legs(0).size_bytes());
-        top.set_size_bytes(grown.size_bytes());
         for (int i = 0; i < grown.legs_size(); i++) {
             v1::Leg& above = *top.mutable_legs(i);
             above.set_size_bytes(grown.legs(i).size_bytes());
             above.mutable_members(0)->set_size_bytes(grown.legs(i).size_bytes());
         }
+        note_resize(top, top.legs(0));
+        top.set_size_bytes(grown.size_bytes());
     }
     for (int i = 0; i < grown.legs_size(); i++) {
         v1::Volume& leg = all.emplace_back(*legs.at(static_cast<std::size_t>(i)));
         begin_growth(leg);
-        note_resize(leg, data_bytes(grown.legs(i).members(0)));
+        note_resize(leg, grown.legs(i));
         *leg.mutable_legs(0) = grown.legs(i);
         leg.set_size_bytes(grown.legs(i).size_bytes());
     }

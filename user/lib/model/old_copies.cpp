@@ -7,6 +7,7 @@
 
 #include "model/redundancy.h"
 #include "model/slices.h"
+#include "model/sparse.h"
 
 namespace dnvme::model {
 namespace {
@@ -76,8 +77,10 @@ Result<std::vector<OldCopy>> take_old_copies(v1::Volume& volume, const std::set<
             set_sync(*old, LogicalDisk::IN_SYNC, now_unix_s);
         }
         // The bitmap of an old copy does not record the later writes, which other members may have.
-        if (taken.size() > before)
+        if (taken.size() > before) {
             forget_bitmaps(*volume.mutable_legs(leg));
+            distrust_balloon(volume, *volume.mutable_legs(leg));
+        }
     }
     if (taken.empty())
         return fail(Code::precondition,

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "model/checksums.h"
 #include "model/controllers.h"
 #include "model/frontends.h"
 #include "model/growth.h"
@@ -28,6 +29,20 @@ bool do_resizes_agree(const v1::Volume& volume) {
            std::ranges::all_of(volume.earlier_sizes(), is_possible, &v1::EarlierSize::size_bytes);
 }
 
+bool is_space_consistent(const v1::Leg& leg) {
+    const v1::SparseLeg& sparse = leg.sparse();
+    const auto agrees = [&](const v1::LogicalDisk& member) {
+        if (!leg.has_sparse())
+            return member.virtual_bytes() == 0 && member.limit_bytes() == 0;
+        return member.checksums() && member.limit_bytes() != 0 &&
+               member.limit_bytes() <= std::min(room_bytes(member), member.virtual_bytes());
+    };
+    return sparse.zeroed_bytes() <= sparse.returned_bytes() &&
+           sparse.returned_bytes() <= sparse.mapped_bytes() &&
+           sparse.mapped_bytes() <= leg.pool_data_bytes() &&
+           std::ranges::all_of(LogicalDisks(leg), agrees);
+}
+
 std::string flaw_of(const Topology& topology, const v1::Volume& volume, const v1::Leg& leg,
                     int members) {
     if (leg.members_size() != members)
@@ -36,6 +51,8 @@ std::string flaw_of(const Topology& topology, const v1::Volume& volume, const v1
         return "has no block size";
     if (leg.has_key() != volume.legs(0).has_key())
         return "is not encrypted like the first leg";
+    if (!is_space_consistent(leg))
+        return "has inconsistent sizes";
     for (const v1::LogicalDisk& member : LogicalDisks(leg)) {
         if (member.disk_uuid() == volume.uuid())
             return "is stacked on itself";

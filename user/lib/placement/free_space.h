@@ -34,6 +34,8 @@ class FreeSpace {
     [[nodiscard]] std::uint64_t total() const { return total_; }
     [[nodiscard]] std::uint64_t largest() const { return largest_; }
     [[nodiscard]] std::uint64_t capacity() const { return whole_.size(); }
+    /// The free extents, in ascending order.
+    [[nodiscard]] const std::vector<Extent>& gaps() const { return gaps_; }
     [[nodiscard]] bool fits(std::uint64_t size) const { return size <= largest_; }
     /// Returns how many slices of @p size bytes still fit. @p size must not be 0.
     [[nodiscard]] std::uint64_t slices(std::uint64_t size) const;

@@ -142,7 +142,9 @@ bool ExtentState::is_settled(Place place, std::string_view data) {
 
 std::string ExtentState::disk_of(Place place) const {
     const v1::LogicalDisk& member = access_.leg.members(static_cast<int>(place.member));
-    return model::locate(member, model::position_of(member, offset(place.block)))
+    const std::uint64_t at =
+        result_.reports.at(place.member).value_or(Report()).place_of(offset(place.block));
+    return model::locate(member, model::position_of(member, at))
         .value_or(model::DiskSlice{.disk_uuid = member.disk_uuid()})
         .disk_uuid;
 }

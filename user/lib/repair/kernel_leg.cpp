@@ -38,9 +38,9 @@ std::string data_gate(const v1::LogicalDisk& member) {
     return plan::kRdataKind.dm_uuid(model::gate_uuid(member));
 }
 
-/// The number of the device through which the gates of @p member read. Empty if there is none.
-std::string member_number(const v1::LogicalDisk& member) {
-    const auto gate = only_target(DM_DEVICE_TABLE, data_gate(member));
+/// The number of the device through which a member gate reads. Empty if there is none.
+std::string member_number(const std::string& gate_uuid) {
+    const auto gate = only_target(DM_DEVICE_TABLE, gate_uuid);
     const std::string number = gate ? std::string(plan::leg_device(*gate)) : "";
     unsigned major_number = 0;
     unsigned minor_number = 0;
@@ -64,11 +64,11 @@ std::optional<plan::DnvmeStatus> gate_status(const std::string& dm_uuid) {
 /// The number is read again, because it could have been reused before the device was open. A member
 /// whose gate has failed may have missed writes.
 std::unique_ptr<MemberIo> open_in_array(const v1::LogicalDisk& member) {
-    const std::string number = member_number(member);
+    const std::string number = member_number(data_gate(member));
     auto opened = open_member(number);
     const auto status = gate_status(data_gate(member));
     if (!opened || !status || status->legs[0].state == DNVME_STATE_DEAD ||
-        member_number(member) != number)
+        member_number(data_gate(member)) != number)
         return nullptr;
     return *std::move(opened);
 }
@@ -138,6 +138,12 @@ KernelLeg::KernelLeg(const OwnedLeg& leg)
         else if (source.io != nullptr && is_recovering)
             source.valid_bytes = position;
     }
+}
+
+Result<std::vector<model::Piece>> allocated_below(const std::string& gate, std::uint64_t bytes) {
+    return open_member(member_number(gate)).and_then([&](const auto& member) {
+        return member->allocated(bytes);
+    });
 }
 
 std::vector<std::string> parking_devices(const v1::LogicalDisk& member) {

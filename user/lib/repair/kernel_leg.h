@@ -41,6 +41,9 @@ class KernelLeg {
     LegAccess access_;
 };
 
+/// MemberIo::allocated() of the member below the gate with this dm uuid.
+Result<std::vector<model::Piece>> allocated_below(const std::string& gate, std::uint64_t bytes);
+
 /// The dm uuids of the devices that can park I/O for @p member: its gates, and the copy of a move.
 std::vector<std::string> parking_devices(const v1::LogicalDisk& member);
 /// The ranges of the member for which the device has parked I/O. Empty after any error.

@@ -114,8 +114,29 @@ class KernelMember final : public DeviceMember {
                 report.verdicts.at(i) = std::min(Verdict{reply.verdict[i]}, Verdict::lost);
                 report.crcs.at(i) = le32toh(reply.crc[i]);
             }
+            for (std::size_t i = 0; i < report.cells.size(); i++)
+                report.cells.at(i) = le32toh(reply.cell[i]);
             return report;
         });
+    }
+
+    Result<std::vector<model::Piece>> allocated(std::uint64_t bytes) override {
+        std::vector<model::Piece> ranges;
+        for (std::uint64_t first = 0; first * kExtentBytes < bytes;
+             first += DNVME_MEMBER_ALLOCATION_EXTENTS) {
+            const auto reply = ask<dnvme_member_allocation>(DNVME_WINDOW_ALLOCATION, first);
+            if (!reply)
+                return pass(reply.error());
+            for (std::size_t i = 0; i < DNVME_MEMBER_ALLOCATION_EXTENTS; i++) {
+                const std::uint64_t offset = (first + i) * kExtentBytes;
+                if (reply->pieces[i] == 0 || offset >= bytes)
+                    continue;
+                if (ranges.empty() || ranges.back().offset + ranges.back().size != offset)
+                    ranges.push_back({.offset = offset, .size = 0});
+                ranges.back().size += kExtentBytes;
+            }
+        }
+        return ranges;
     }
 
     Result<std::optional<std::uint64_t>> next_unchecked(std::uint64_t extent) override {

@@ -7,10 +7,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <linux/dm-dnvme-member.h>
 
 #include "base/result.h"
+#include "model/growth.h"
 
 /// Access to one member through the windows of dnvme-member.
 namespace dnvme::repair {
@@ -43,6 +45,14 @@ struct Report {
     std::array<Verdict, kExtentBlocks> verdicts{};
     /// The block_crc() that the data must have, unless the block is suspect or lost.
     std::array<std::uint32_t, kExtentBlocks> crcs{};
+    /// For each piece, the number of the cell that holds it plus 1, or 0.
+    std::array<std::uint32_t, DNVME_MEMBER_EXTENT_PIECES> cells{};
+
+    /// The place of the data at @p offset of the member, for model::position_of().
+    [[nodiscard]] std::uint64_t place_of(std::uint64_t offset) const {
+        const std::uint64_t cell = cells.at(offset % kExtentBytes / DNVME_MEMBER_PIECE);
+        return cell == 0 ? offset : (cell - 1) * DNVME_MEMBER_PIECE + offset % DNVME_MEMBER_PIECE;
+    }
 };
 
 std::uint32_t block_crc(std::string_view block);
@@ -60,6 +70,10 @@ class MemberIo {
     virtual Status write(Window window, std::uint64_t offset, std::string_view data) = 0;
     /// The first extent from @p extent on whose checksums may be outdated.
     virtual Result<std::optional<std::uint64_t>> next_unchecked(std::uint64_t extent) = 0;
+    /// The extents of the first @p bytes that may hold anything but zeroes, in ascending order.
+    virtual Result<std::vector<model::Piece>> allocated(std::uint64_t bytes) {
+        return std::vector{model::Piece{.offset = 0, .size = bytes}};
+    }
 };
 
 /// Opens the member with the device number @p number ("major:minor"). A member without checksums

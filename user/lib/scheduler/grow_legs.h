@@ -7,6 +7,7 @@
 #include "model/cluster.h"
 #include "model/layout.h"
 #include "plan/layers/thin/pool_layout.h"
+#include "scheduler/sparse_legs.h"
 
 /// Allocates space for a growing volume. Pure.
 namespace dnvme::plan {
@@ -18,9 +19,10 @@ struct GrownVolume {
 };
 
 /// Returns @p volume, a volume of @p cluster, with the pools of @p layout. Each member is extended
-/// on the disks of its node (allocator.h). Members that were rebuilding become stale. Errors:
-/// no_space (names the member, the disk and the missing amount), precondition (a member's disk has
-/// no record; a member of a parity leg is not in-sync).
+/// on the disks of its node (allocator.h). If the arrays must grow, members that were rebuilding
+/// become stale. Errors: no_space (names the member, the disk and the missing amount), precondition
+/// (a member's disk has no record; a parity array must grow while a member is not in-sync), invalid
+/// (see grow_sparse_legs()).
 Result<GrownVolume> grow_pools(const model::Cluster& cluster, v1::Volume volume,
                                const LegLayout& layout);
 
@@ -33,10 +35,11 @@ Result<GrownVolume> grow_legs(const model::Cluster& cluster, v1::Volume volume,
 Result<GrownVolume> fit_pools(const model::Cluster& cluster, const v1::Volume& volume,
                               bool is_generous = false);
 
-/// Grows pools that are running out of space. A thin pool gets one increment, or the part of it
+/// Grows pools that are running out of space. A thin pool gets a new margin, or the part of it
 /// that the disks have. A pool that covers its demand gets spare blocks. As a last resort, a stale
 /// member gets an unallocated slice (model/slices.h). Errors: as grow_pools().
-Result<v1::Volume> refill_pools(const model::Cluster& cluster, const v1::Volume& volume);
+Result<v1::Volume> refill_pools(const model::Cluster& cluster, const v1::Volume& volume,
+                                PoolReading reading = {});
 
 /// Returns how much refill_pools() can still add to each member. The search ends at @p most,
 /// rounded up to whole MiB.
@@ -44,7 +47,7 @@ std::uint64_t growth_room(const model::Cluster& cluster, const v1::Volume& volum
                           std::uint64_t most);
 
 /// Checks that all members are in-sync, which is required for new space to be consistent on all of
-/// them. Errors: precondition.
+/// them unless they are sparse. Errors: precondition.
 Status check_whole(const v1::Volume& volume);
 
 }  // namespace dnvme::plan

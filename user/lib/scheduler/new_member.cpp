@@ -99,6 +99,9 @@ v1::LogicalDisk new_member(const v1::LogicalDisk& old, const v1::Disk& disk,
     member.set_offset_bytes(offset_bytes);
     member.set_size_bytes(size_bytes);
     member.set_checksums(old.checksums());
+    member.set_virtual_bytes(old.virtual_bytes());
+    member.set_limit_bytes(old.limit_bytes());
+    member.set_ready_bytes(old.limit_bytes());
     member.set_sync(v1::LogicalDisk::STALE);
     member.set_partial(true);
     member.set_sync_since_unix_s(now_unix_s);

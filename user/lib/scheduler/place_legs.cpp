@@ -13,6 +13,7 @@
 #include "plan/layers/raid/raid.h"
 #include "plan/layers/thin/pool_layout.h"
 #include "scheduler/cluster_inventory.h"
+#include "scheduler/sparse_legs.h"
 
 namespace dnvme::plan {
 namespace {
@@ -52,6 +53,10 @@ v1::Leg make_leg(const model::Cluster& cluster, const LegsWanted& wanted,
         member->set_size_bytes(model::space_for(wanted.checksums, layout.member));
         member->set_checksums(wanted.checksums);
         member->set_sync(v1::LogicalDisk::IN_SYNC);
+    }
+    if (wanted.checksums && can_be_sparse(layout.member)) {
+        make_sparse(leg);
+        fit_array(leg, wanted.shape, /*is_calm=*/true);
     }
     return leg;
 }

@@ -7,9 +7,9 @@
 #include <fmt/ranges.h>
 
 #include "base/size.h"
-#include "model/checksums.h"
 #include "model/layout.h"
 #include "model/redundancy.h"
+#include "model/sparse.h"
 #include "plan/layers/raid/raid.h"
 
 namespace dnvme::scrub {
@@ -48,7 +48,7 @@ std::uint32_t percent_done(const v1::Volume& volume) {
     const v1::Leg& leg = volume.legs(static_cast<int>(current.leg()));
     std::uint64_t size = leg.pool_data_bytes();
     if (leg.checksums() && !leg.members().empty())
-        size = model::data_bytes(leg.members(0));
+        size = model::span_bytes(leg);
     else if (model::has_parity(volume.redundancy()) && !leg.members().empty())
         size = leg.members(0).size_bytes() - plan::kRaidMetadata;
     const double share =

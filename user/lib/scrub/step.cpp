@@ -15,6 +15,7 @@
 #include "model/redundancy.h"
 #include "model/sectors.h"
 #include "model/slices.h"
+#include "model/sparse.h"
 #include "plan/layers/raid/raid.h"
 #include "repair/geometry.h"
 #include "repair/xts.h"
@@ -165,6 +166,7 @@ class LegScan {
     std::vector<std::uint64_t> read_bytes_;  ///< by member
     std::vector<Suspect> suspects_;
     repair::Outcome repairs_;
+    Reports reports_;  ///< of the current extent, if the members have checksums
     std::optional<Lookup> data_lookup_;
     std::optional<Lookup> metadata_lookup_;
 };
@@ -177,12 +179,13 @@ Status LegScan::scan() {
 
 /// Each member verifies its extents on its own node, and sends only a report.
 Status LegScan::scan_checksums() {
-    const std::uint64_t size = model::data_bytes(step_.leg.members(0));
+    const std::uint64_t size = model::span_bytes(step_.leg);
     pass_.set_in_data(true);
     while (pass_.position_bytes() < size && has_budget()) {
         const std::uint64_t extent = pass_.position_bytes() / repair::kExtentBytes;
         const auto [outcome, reports] = repair::repair_extent(*checksums_, {.extent = extent});
         repairs_.add(outcome);
+        reports_ = reports;
         for (std::size_t i = 0; i < reports.size(); i++) {
             if (!reports[i] || outcome.is_undecided)
                 return fail(Code::unavailable, "a member does not respond");
@@ -485,6 +488,8 @@ Status LegScan::confirm_suspects() {
 std::pair<std::string, std::uint64_t> LegScan::locate(std::size_t member,
                                                       std::uint64_t offset) const {
     const v1::LogicalDisk& record = step_.leg.members(static_cast<int>(member));
+    if (member < reports_.size() && reports_[member])
+        offset = reports_[member]->place_of(offset);
     const auto place = model::locate(record, model::position_of(record, offset))
                            .value_or(model::DiskSlice{record.disk_uuid()});
     return {step_.members[member].disks.at(place.disk_uuid).name, place.offset};

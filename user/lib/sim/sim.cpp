@@ -47,6 +47,8 @@ void Simulator::read_status(plan::DmDevice& device) const {
     device.is_low = full != filled_.end() && device.sectors() <= full->second;
     const auto out = exhausted_.find(device.uuid);
     device.is_exhausted = out != exhausted_.end() && device.sectors() <= out->second;
+    plan::finish_shrinking(device);
+    plan::finish_balloon(device);
     if (device.table[0].type != "dnvme")
         return;
     // Preallocation takes no time here.
@@ -116,6 +118,7 @@ void Simulator::ask_members(plan::KernelState& state) {
         asked.leg = device.leg;
         asked.raid = device.raid;
         asked.copy = device.copy;
+        asked.counters = device.counters;
         asked.is_low = device.is_low;
         asked.is_exhausted = device.is_exhausted;
         devices_read_++;
@@ -218,7 +221,7 @@ void Simulator::apply(const plan::Action& action) {
     }
     plan::apply_to(kernel_, action);
     if (const auto* start = std::get_if<plan::StartCopy>(&action)) {
-        if (start->how == DNVME_COPY_START_OVERWRITE)
+        if (start->how == DNVME_COPY_START_OVERWRITE || start->how == DNVME_COPY_START_ALLOCATED)
             moving_.insert(start->uuid);
         else if (!has_slow_copies_)
             end_copy(kernel_.dm.at(start->uuid), DNVME_COPY_SYNCED);

@@ -77,6 +77,13 @@ Result<BlockDevice> SimDisks::inspect(const std::string& path) {
     return disk;
 }
 
+Result<std::function<Status()>> SimDisks::prepare_discard(const BlockDevice& disk,
+                                                          std::uint64_t /*offset*/,
+                                                          std::uint64_t length) {
+    discarded_[disk.path] += length;
+    return [] { return Status(); };
+}
+
 Result<ForeignDevice> SimDisks::find_foreign(const v1::ForeignSource& source) {
     return inspect(source.device()).map([](const BlockDevice& disk) {
         return ForeignDevice{.path = disk.path,

@@ -26,10 +26,15 @@ class SimDisks final : public Disks {
                        const std::string& cluster_uuid) override;
     Status clear_label(const std::string& path, const std::string& disk_uuid) override;
     std::shared_ptr<RawDisk> raw(const BlockDevice& disk) override;
+    Result<std::function<Status()>> prepare_discard(const BlockDevice& disk, std::uint64_t offset,
+                                                    std::uint64_t length) override;
     Result<ForeignDevice> find_foreign(const v1::ForeignSource& source) override;
     /// The simulated network has no foreign targets.
     Result<ForeignDevice> inspect_namespace(const v1::ForeignSource& source,
                                             const std::string& host_nqn) override;
+
+    /// The bytes of the disk at @p path for which discards were prepared.
+    [[nodiscard]] std::uint64_t discarded(const std::string& path) { return discarded_[path]; }
 
     /// Hides the disk until plug(). Its content is kept.
     void unplug(const std::string& path) { present_.at(path) = false; }
@@ -55,6 +60,7 @@ class SimDisks final : public Disks {
     std::map<std::string, BlockDevice> disks_;                  ///< by path
     std::map<std::string, std::shared_ptr<RawDisk>> contents_;  ///< by the uuid in the label
     std::map<std::string, bool> present_;                       ///< by path
+    std::map<std::string, std::uint64_t> discarded_;            ///< by path
 };
 
 }  // namespace dnvme::sys

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <set>
 
 #include <fmt/format.h>
 #include <google/protobuf/util/message_differencer.h>
@@ -13,6 +14,7 @@
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/replicas.h"
+#include "model/sparse.h"
 #include "store/codec.h"
 #include "store/notes.h"
 #include "store/records.h"
@@ -105,12 +107,11 @@ constexpr const char* kUnknownBoot = "unknown";
 constexpr std::uint32_t kUnknownThinIds = 1U << 16U;
 
 /// Raises the epochs and thin ids above all that were ever used, and leaves no leg unformatted.
-v1::LegSet made_safe(const v1::LegSet& leg_set, const RollbackGuard& seen) {
+v1::LegSet made_safe(const v1::LegSet& leg_set, const RollbackGuard& seen, bool has_origin) {
     v1::VolumeRecord::Device base;
     base.set_uuid(leg_set.uuid());
     base.set_leg_set(leg_set.uuid());
     v1::Volume volume = model::join({}, base, leg_set);
-    volume.set_last_thin_id(volume.last_thin_id() + kUnknownThinIds);
     const auto above = [&](const std::string& uuid, std::uint64_t epoch) {
         const auto reported = seen.epochs.find(uuid);
         return model::next_epoch(std::max(
@@ -121,7 +122,11 @@ v1::LegSet made_safe(const v1::LegSet& leg_set, const RollbackGuard& seen) {
         leg.set_epoch(above(leg.uuid(), leg.epoch()));
         leg.set_formatted(true);
         model::forget_bitmaps(leg);  // other members may have been in-sync since
+        if (!has_origin) {
+            model::distrust_balloon(volume, leg);
+        }
     }
+    volume.set_last_thin_id(volume.last_thin_id() + kUnknownThinIds);
     if (volume.has_owner_change()) {
         volume.mutable_owner_change()->clear_trusts_parity();  // it may have served since
     }
@@ -151,10 +156,19 @@ std::vector<Entry> safe_records(const Known& known, const Backup& backup, bool i
     if (!is_from_disks && is_newest(known, backup)) {
         return records;
     }
+    std::set<std::string> with_origin;  // leg sets
+    for (const Entry& entry : records) {
+        if (const auto record = decode(entry); record && record->volume().has_origin()) {
+            for (const auto& device : record->volume().devices()) {
+                with_origin.insert(device.leg_set());
+            }
+        }
+    }
     for (Entry& entry : records) {
         auto record = decode(entry);
         if (record && record->has_leg_set()) {
-            *record->mutable_leg_set() = made_safe(record->leg_set(), known.seen);
+            *record->mutable_leg_set() = made_safe(record->leg_set(), known.seen,
+                                                   with_origin.contains(record->leg_set().uuid()));
             entry.value = record->SerializeAsString();
         } else if (record && record->has_volume() && end_attempts(*record->mutable_volume())) {
             entry.value = record->SerializeAsString();

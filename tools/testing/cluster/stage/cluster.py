@@ -79,7 +79,7 @@ def start(node: StorageNode, endpoints: list[str], automatic: bool = True,
 
 def configure(node: StorageNode, tables: str = "") -> None:
     """Restarts the daemon with extra TOML tables, which replace those of an earlier call."""
-    node.machine.run(f"sed -i '/^# further/,$d' {CONFIG_PATH} && cat >> {CONFIG_PATH}",
+    node.machine.run(f"sed -i '/^# further/,$d' {CONFIG_PATH} && cat >> {CONFIG_PATH} && sync",
                      stdin=f"# further\n{tables}\n".encode())
     node.restart_daemon()
 

@@ -179,8 +179,8 @@ TEST(LegSets, PutCopiesTheLegSetToSiblingsAndNothingElse) {
 TEST(LegSets, ThinIdsEndAtTheLimitOfDmThin) {
     v1::Volume volume;
     EXPECT_EQ(allocate_thin_id(volume).value(), 1U);
-    volume.set_last_thin_id((1U << 24U) - 2);
-    EXPECT_EQ(allocate_thin_id(volume).value(), (1U << 24U) - 1);
+    volume.set_last_thin_id((1U << 24U) - 3);
+    EXPECT_EQ(allocate_thin_id(volume).value(), (1U << 24U) - 2) << "the last id is the balloon's";
     EXPECT_EQ(allocate_thin_id(volume).error().code(), Code::no_space);
 }
 

@@ -9,6 +9,7 @@
 #include <spdlog/spdlog.h>
 
 #include "../store/indexed_store.h"
+#include "agent/space_returner.h"
 #include "base/unix_time.h"
 #include "data_path.h"
 #include "ha/failover.h"
@@ -23,6 +24,7 @@
 #include "model/moves.h"
 #include "model/topology.h"
 #include "operations/snapshot/flatten.h"
+#include "plan/layers/stack.h"
 #include "rebalance/auto_rebuild.h"
 #include "rebalance/conversion.h"
 #include "rebalance/drain.h"
@@ -282,6 +284,48 @@ void Cluster::record_repairs(std::uint64_t blocks) {
             }
             if (!report.is_empty())
                 must(daemon::save_damage(*store_, report));
+        }
+    }
+}
+
+void Cluster::return_space(Node& node) {
+    std::map<std::string, v1::PoolSpace> space;
+    for (const plan::DmDevice* pool : plan::kPoolKind.all_in(node.machine.kernel))
+        space[pool->uuid] = node.machine.space_used(pool->uuid).value();
+    const store::Loaded loaded = store::load(*store_).value();
+    daemon::SpaceReturner returner(*store_, node.machine, node.name, std::chrono::minutes(1));
+    returner.run(loaded, space, now_);
+    returner.run(loaded, space, now_ + std::chrono::minutes(1));
+}
+
+void Cluster::check_limits() {
+    const auto largest = [this](const plan::DeviceKind& kind, const std::string& uuid) {
+        std::uint64_t sectors = 0;
+        for (const auto& [address, machine] : network.machines) {
+            if (const plan::DmDevice* device = kind.find(machine->kernel, uuid))
+                sectors = std::max(sectors, device->sectors());
+        }
+        return sectors * model::kSector;
+    };
+    const model::Cluster now = records();
+    for (const auto& [name, volume] : model::base_volumes(now)) {
+        for (const v1::Leg& leg : volume.legs()) {
+            const std::uint64_t pool = largest(plan::kPoolKind, leg.uuid());
+            if (!leg.has_sparse() || pool == 0 || volume.deleting())
+                continue;
+            const std::uint64_t needed = plan::member_bytes_for(
+                model::shape_of(volume).value(), plan::Scope::leg,
+                largest(plan::kTmetaKind, leg.uuid()) + pool - network.balloons[leg.uuid()]);
+            for (const v1::LogicalDisk& member : leg.members()) {
+                for (const auto& [address, machine] : network.machines) {
+                    const plan::DmDevice* sums =
+                        plan::kSumsKind.find(machine->kernel, member.uuid());
+                    const auto space = sums == nullptr ? std::nullopt : plan::member_space(*sums);
+                    if (space && member.sync() == v1::LogicalDisk::IN_SYNC && space->limit < needed)
+                        network.ledger.note(fmt::format("member {} of {} can run out of space",
+                                                        member.uuid(), name));
+                }
+            }
         }
     }
 }

@@ -88,6 +88,10 @@ class Cluster {
     void raise_feature_level();
     /// Counts the repairs so far in the records of their disks, as @p blocks each.
     void record_repairs(std::uint64_t blocks);
+    /// Lets the pools that @p node owns return the space that has been unused for a long time.
+    void return_space(Node& node);
+    /// Notes a violation if a pool could write more to an in-sync member than that has room for.
+    void check_limits();
     /// Makes the resumed attempts of flattens overdue.
     void age_attempts();
 

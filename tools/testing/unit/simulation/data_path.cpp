@@ -382,6 +382,7 @@ void DataPath::finish_copy(Machine& machine, plan::DmDevice& copy) {
 }
 
 void DataPath::finish_rebuilds(Machine& machine) {
+    machine.finish_space_work();
     for (auto& [uuid, device] : machine.kernel.dm) {
         if (device.copy.state == DNVME_COPY_RUNNING)
             finish_copy(machine, device);

@@ -38,6 +38,8 @@ class Ledger {
     void read(const std::string& leg, const Members& members);
     /// The member loses its data, so a bitmap resynchronization no longer suffices.
     void wipe(const std::string& member) { writes_of_.erase(member); }
+    /// The bitmap marks all that the member lacks, whatever it has.
+    void mark_all(const std::string& member) { writes_of_[member] = 0; }
     /// The member rejoins with a bitmap resynchronization only.
     void take_back(const std::string& member);
     void copy(const std::string& from, const std::string& to) { writes_of_[to] = writes_of_[from]; }

@@ -55,6 +55,11 @@ std::set<std::string> used_by(const plan::Action& action) {
     return {};
 }
 
+/// The size that the table of a balloon asks for.
+std::uint64_t balloon_bytes(const plan::DmDevice& balloon) {
+    return std::stoull(split_words(balloon.table.at(0).params).at(3)) * model::kSector;
+}
+
 }  // namespace
 
 /// Uses the data devices, because an array may have no metadata devices.
@@ -164,6 +169,7 @@ void Machine::ask_members(plan::KernelState& state) {
             device.raid = there->second.raid;
             device.copy = there->second.copy;
             device.is_low = there->second.is_low;
+            device.counters = there->second.counters;
         }
     }
 }
@@ -265,6 +271,11 @@ void Machine::apply(const plan::Action& action) {
         network_.ledger.note("S5: a copy skips zeroes, but its destination has data");
     if (const auto* thin = std::get_if<plan::CreateThin>(&action))
         create_thin(*thin);
+    if (const plan::DmDevice* device = plan::device_of(action);
+        device != nullptr && plan::is_kind(device->uuid, plan::kBalloonKind)) {
+        std::uint64_t& balloon = network_.balloons[plan::parse_dm_uuid(device->uuid)->uuid];
+        balloon = std::min(balloon, balloon_bytes(*device));
+    }
     if (const auto* thin = std::get_if<plan::DeleteThin>(&action))
         network_.thins[plan::pool_metadata(kernel, thin->pool_uuid)].erase(thin->thin_id);
     if (const auto* limit = std::get_if<plan::Unpause>(&action);
@@ -293,10 +304,36 @@ void Machine::create_thin(const plan::CreateThin& action) {
         network_.thin_ledger.copy({leg, *action.origin_id}, {leg, action.thin_id});
 }
 
-Result<v1::PoolSpace> Machine::space_used(const std::string& /*dm_uuid*/) {
+Result<v1::PoolSpace> Machine::space_used(const std::string& dm_uuid) {
+    const std::string leg = plan::parse_dm_uuid(dm_uuid)->uuid;
     v1::PoolSpace space;
-    space.set_data_bytes(used_bytes);
+    space.set_data_bytes(used_bytes + network_.pool_data[leg] + network_.balloons[leg]);
     return space;
+}
+
+void Machine::measure_pools() {
+    for (auto& [uuid, pool] : kernel.dm) {
+        if (!plan::is_kind(uuid, plan::kPoolKind))
+            continue;
+        const std::vector<std::string> words = split_words(pool.table[0].params);
+        const std::uint64_t mark = std::stoull(words.at(2)) * std::stoull(words.at(3));
+        pool.used_bytes = std::min(space_used(uuid)->data_bytes(), pool.sectors() * model::kSector);
+        pool.is_low = mark != 0 && pool.sectors() - pool.used_bytes / model::kSector <= mark;
+    }
+}
+
+void Machine::finish_space_work() {
+    for (auto& [uuid, device] : kernel.dm) {
+        plan::finish_shrinking(device);
+        if (!plan::is_kind(uuid, plan::kBalloonKind) ||
+            plan::balloon_state(device) == DNVME_BALLOON_FULL)
+            continue;
+        const std::string leg = plan::parse_dm_uuid(uuid)->uuid;
+        if (DataPath(network_).touch(*this, plan::kPoolKind.dm_uuid(leg)) && !holds_below(uuid)) {
+            network_.balloons[leg] = balloon_bytes(device);
+            plan::finish_balloon(device);
+        }
+    }
 }
 
 void Machine::end_pauses() {
@@ -325,6 +362,8 @@ void Machine::load_array(const plan::DmDevice& array, const plan::ReloadDm* relo
     std::string letters(members.size(), kInSync);
     for (std::size_t i = 0; i < members.size(); i++) {
         const bool returns = reload != nullptr && reload->returning.contains(static_cast<int>(i));
+        if (returns && reload->marks_allocated)
+            network_.ledger.mark_all(member_behind(members[i]));
         if (returns)
             network_.ledger.take_back(member_behind(members[i]));
         if (members[i].empty())

@@ -46,6 +46,10 @@ struct Network {
     /// recorded.
     std::set<std::string> damaged;
     std::set<std::string> repaired;
+    /// By the uuid of the leg: the blocks of its balloon that are zeroes, and the other data in its
+    /// pool, in bytes.
+    std::map<std::string, std::uint64_t> balloons;
+    std::map<std::string, std::uint64_t> pool_data;
     Protections protections;
     /// The plans of partial runs that omitted a volume, and were compared with those of full runs.
     std::size_t compared_plans = 0;
@@ -101,6 +105,10 @@ class Machine final : public sys::Kernel {
     [[nodiscard]] int boot_id() const { return network_.protections.boot_ids ? boots : 0; }
     /// Makes every growable thin pool reach its low-water mark.
     void fill_pools();
+    /// Gives each pool the status for Network::pool_data.
+    void measure_pools();
+    /// Completes the background work of balloons and of members that shrink.
+    void finish_space_work();
     [[nodiscard]] bool is_fenced(const std::string& uuid);
     /// The uuid of the member that the gates named @p id read from. Gates keep their names when a
     /// member moves.

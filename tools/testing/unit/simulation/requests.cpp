@@ -16,7 +16,7 @@ namespace {
 using daemon::Planner;
 
 constexpr const char* kHost = "h1";
-constexpr std::uint64_t kGiB = 1ULL << 30;
+using model::kGiB;
 
 template <class Request>
 Planner bind(const char* words,

@@ -13,12 +13,14 @@
 #include "health/node_status.h"
 #include "model/checksums.h"
 #include "model/disk_damage.h"
+#include "model/feature_level.h"
 #include "model/frontends.h"
 #include "model/layout.h"
 #include "model/moves.h"
 #include "model/owner_change.h"
 #include "model/redundancy.h"
 #include "model/snapshots.h"
+#include "model/sparse.h"
 #include "model/topology.h"
 #include "plan/layers/checksums/checksums.h"
 #include "requests.h"
@@ -84,9 +86,11 @@ class Life {
           takes_snapshots_(seed % 5 == 2 || seed % 5 == 3),
           spans_disks_(seed % 7 == 3),
           flattens_(seed % 5 == 2),
-          corrupts_(seed % 17 >= 4 && seed % 17 < 8) {
+          corrupts_(seed % 17 >= 4 && seed % 17 < 8),
+          returns_space_(seed % 19 >= 2 && seed % 19 < 8) {
         // The other runs with corruption begin with volumes that must be converted.
-        if ((flattens_ && seed % 13 > 2) || (corrupts_ && seed % 17 < 6))
+        if ((flattens_ && seed % 13 > 2) || (corrupts_ && seed % 17 < 6) ||
+            (returns_space_ && !corrupts_))
             cluster_.raise_feature_level();
         cluster_.does_upkeep = corrupts_;
     }
@@ -106,6 +110,10 @@ class Life {
     void lead(Node& /*node*/) { cluster_.lead(); }
     void rebuild(Node& node) { DataPath(cluster_.network).finish_rebuilds(node.machine); }
     void fill(Node& node) { node.machine.fill_pools(); }
+    void return_space(Node& node) {
+        if (node.is_free())
+            cluster_.return_space(node);
+    }
     void let_time_pass(Node& /*node*/);
     void lose_power(Node& node);
     void cut_off(Node& node);
@@ -131,6 +139,8 @@ class Life {
     void delete_all();
     void check(const model::Cluster& records) {
         ledger().check(records);
+        if (model::feature_level(records.self) >= model::kChecksumLevel)
+            cluster_.check_limits();
         cluster_.network.thin_ledger.check(records);
     }
     Ledger& ledger() { return cluster_.network.ledger; }
@@ -143,6 +153,7 @@ class Life {
     const bool spans_disks_;
     const bool flattens_;
     const bool corrupts_;
+    const bool returns_space_;
     std::vector<Event> events_;
     bool is_interrupted_ = false;  ///< an event is running between two steps of a daemon
     std::size_t writes_ = 0;
@@ -168,6 +179,8 @@ void Life::draw_events() {
                               &Life::pause, &Life::unplug, &Life::fill})
         often(one_in(3) ? 0 : below(4), event);
     often(corrupts_ ? 6 : 0, &Life::corrupt);
+    for (const Event event : {&Life::fill, &Life::return_space, &Life::rebuild})
+        often(returns_space_ ? 8 : 0, event);
 }
 
 /// Runs a random event on a random node, with a bias toward owners.
@@ -437,6 +450,7 @@ void Life::expect_well(const v1::Volume& volume) {
     expect(!corrupts_ || !model::has_checksums(volume) ||
                std::ranges::none_of(volume.legs(), model::is_moving),
            "still moves a member");
+    expect(std::ranges::none_of(volume.legs(), model::has_balloon_work), "still returns space");
     expect(model::is_over(volume), "still changes its owner");
     expect(is_fenced_frontend || !volume.has_growth(), "still grows");
     for (const auto& [name, node] : cluster_.nodes) {

@@ -10,6 +10,7 @@
 #include "model/find_uuid.h"
 #include "model/leg_sets.h"
 #include "model/snapshots.h"
+#include "model/sparse.h"
 #include "plan/layers/thin/thin.h"
 #include "plan/state/references.h"
 
@@ -73,7 +74,9 @@ void ThinLedger::expect(const model::Cluster& cluster, const std::vector<daemon:
 
 std::set<std::uint32_t> ThinLedger::ids_in(const std::string& leg) const {
     const auto pool = pools_.find(plan::dm_reference(plan::kTmetaKind.dm_uuid(leg)));
-    return pool == pools_.end() ? std::set<std::uint32_t>() : pool->second;
+    auto ids = pool == pools_.end() ? std::set<std::uint32_t>() : pool->second;
+    ids.erase(model::kBalloonThinId);
+    return ids;
 }
 
 std::uint64_t ThinLedger::last_write_in(const std::string& group) {

@@ -58,9 +58,9 @@ nodes. MEMBERS defaults to the minimum for the redundancy:
   raid6   4-16 members; survives the loss of two
   raid10  4-16 members; survives the loss of one in each pair
 
-A thin volume starts with an eighth of its size (at least 128 MiB per leg) and
-grows in steps of a sixteenth. If it is full and cannot grow, writes to
-unallocated blocks fail.
+A thin volume starts with 128 MiB per leg, and then takes what is written and a
+margin for its write rate. If it is full and cannot grow, writes to unallocated
+blocks fail.
 
 The first write to each block of a volume is several times slower than later
 writes. --preallocate does that work in the background, while the volume can

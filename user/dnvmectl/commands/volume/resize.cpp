@@ -39,9 +39,9 @@ Status resize(Session& session, const v1::ResizeVolumeRequest& request) {
 }
 
 constexpr auto kVolumeResizeHelp =
-    R"(All members must be in sync and all nodes of the volume online. Each member
-grows on its current disk. A volume cannot shrink, and a resize cannot be
-cancelled.
+    R"(All nodes of the volume must be online. Without checksums, all members must also
+be in sync. Each member grows on the disks of its node. A volume cannot shrink,
+and a resize cannot be cancelled.
 
 Hosts see the new size without reconnecting. Grow the file system separately,
 for example with resize2fs.

@@ -439,7 +439,7 @@ Result<VolumeDesign> design_volume(const Context& context, const std::string& na
         return pass(layout.error());
     }
     if (spec.thin()) {
-        layout->leg = plan::thin_layout(layout->leg, geometry->shape);
+        layout->leg = plan::thin_layout(layout->leg, geometry->shape, spec.checksums());
     }
     if (auto there = check_first_node(context, spec); !there) {
         return pass(there.error());

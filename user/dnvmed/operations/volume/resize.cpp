@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <limits>
 
 #include <fmt/format.h>
@@ -62,7 +63,11 @@ Result<plan::GrownVolume> grow(const Context& context, const v1::Volume& volume,
         return pass(rests.error());
     }
     v1::Volume whole = model::gathered(context.cluster, volume);
-    if (auto synced = plan::check_whole(whole); !synced) {
+    const auto may_be_degraded = [](const v1::Leg& leg) {
+        return leg.has_sparse() && leg.formatted();
+    };
+    if (auto synced = plan::check_whole(whole);
+        !synced && !std::ranges::all_of(whole.legs(), may_be_degraded)) {
         return pass(synced.error());
     }
     const auto layout = plan::layout_grown(context.cluster, whole, *bytes);

@@ -345,7 +345,7 @@ const char* sync_words(const RecordMember& a) {
         case v1::LogicalDisk::IN_SYNC:
             return "in-sync";
         case v1::LogicalDisk::REBUILDING:
-            return "rebuilding";
+            return a.is_marked ? "rebuilding, from the bitmap" : "rebuilding";
         default:
             break;
     }
@@ -389,6 +389,16 @@ std::string sentence(const GrowPools& a) {
                            a.volume);
     return fmt::format("allocate more disk space to thin volume {}, because its pool is filling up",
                        a.volume);
+}
+
+std::string sentence(const RecordBalloon& a) {
+    return fmt::format("record that the pool of leg {} of volume {} {} {}", a.leg_uuid, a.volume,
+                       a.is_full ? "has returned" : "returns at most", format_size(a.size_bytes));
+}
+
+std::string sentence(const RecordLimit& a) {
+    return fmt::format("record that member {} on {} has {} {}", a.member_uuid, a.where,
+                       a.has_shrunk ? "shrunk to" : "room for", format_size(a.limit_bytes));
 }
 
 std::string sentence(const RecordBoot& a) {

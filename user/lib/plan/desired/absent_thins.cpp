@@ -5,6 +5,7 @@
 
 #include "base/words.h"
 #include "model/pool_repair.h"
+#include "plan/layers/thin/balloon.h"
 #include "plan/layers/thin/thin.h"
 #include "plan/state/references.h"
 
@@ -57,8 +58,11 @@ std::set<std::string> withdraw_absent_thins(const model::Cluster& cluster,
         for (const v1::Leg& leg : volume.legs()) {
             if (is_on_hold || lost.contains({pool_of(leg), volume.thin_id()}))
                 fail_io(volume, leg, desired.kernel);
-            if (is_in_repair)
-                desired.kernel.dm.erase(pool_of(leg));
+            if (!is_in_repair)
+                continue;
+            desired.kernel.dm.erase(pool_of(leg));
+            for (const std::string& uuid : balloon_parts(leg))
+                desired.kernel.dm.erase(uuid);
         }
     }
     return without_origin;

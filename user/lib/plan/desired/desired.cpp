@@ -16,6 +16,7 @@
 #include "model/owner_change.h"
 #include "model/parity.h"
 #include "model/redundancy.h"
+#include "model/sparse.h"
 #include "model/validity.h"
 #include "plan/desired/desired_builder.h"
 #include "plan/layers/stack.h"
@@ -30,6 +31,7 @@ void DesiredBuilder::build(const v1::Volume& volume) {
     // The export of a link also stays while its volume is down.
     if (const std::string link = model::link_to_export(volume.migration()); !link.empty())
         secrets_.add_link(model::logical_disk_nqn(link), volume.migration());
+    const bool has_members = flaw.empty() && model::is_base(volume) && !volume.deleting();
     if (!flaw.empty())
         desired_.down[volume.uuid()] = std::move(flaw);
     else if (!model::is_base(volume))
@@ -40,6 +42,8 @@ void DesiredBuilder::build(const v1::Volume& volume) {
         build_part(volume);
     if (!volume.deleting())
         keep_ports(volume);
+    if (has_members)
+        follow_limits(volume);
 }
 
 /// Builds a volume whose owner is on this node.
@@ -71,6 +75,8 @@ void DesiredBuilder::build_whole(const v1::Volume& volume) {
     if (why.empty()) {
         serve(volume, as_far_as_grown(volume));
         fill(volume);
+        for (const v1::Leg& leg : volume.legs())
+            report_balloon(volume, leg);
         if (model::lacks_served(volume))
             desired_.served.push_back(
                 {.volume_uuid = volume.uuid(), .epoch = volume.epoch(), .volume = volume.name()});
@@ -352,6 +358,10 @@ std::uint64_t DesiredBuilder::usable_member_bytes(const v1::Volume& volume, cons
             late.insert(reach_.where(member));
         usable = std::min(usable, bytes);
     }
+    for (const v1::LogicalDisk& member : model::LogicalDisks(leg)) {
+        if (model::delays_growth(member))
+            late.insert(reach_.where(member));
+    }
     return usable;
 }
 
@@ -372,7 +382,7 @@ v1::Volume DesiredBuilder::as_far_as_grown(const v1::Volume& volume) {
     if (!late.empty())
         desired_.growing[volume.uuid()] =
             fmt::format("waits until its {} have grown: {}", what, fmt::join(late, ", "));
-    v1::Volume grown = on_members_of(volume, member_bytes);
+    v1::Volume grown = on_members_of(on_ready_members(volume), member_bytes);
     hold_locked_pools(grown);
     report_growth(volume, std::nullopt, grown.size_bytes());
     return grown;
@@ -391,23 +401,6 @@ void DesiredBuilder::report_growth(const v1::Volume& volume,
                               .controller = controller,
                               .size_bytes = size_bytes,
                               .volume = volume.name()});
-}
-
-/// Grows the pools if a thin one has few free blocks, or a write waits for a block. A pool must
-/// first have reached its recorded size.
-void DesiredBuilder::fill(const v1::Volume& volume) {
-    const auto runs_full = [&](const v1::Leg& leg) {
-        const DmDevice* pool = kPoolKind.find(reach_.actual(), leg.uuid());
-        return pool != nullptr &&
-               (pool->is_exhausted || (pool->is_low && !model::has_all_blocks(leg))) &&
-               pool->sectors() == leg.pool_data_bytes() / model::kSector;
-    };
-    if (std::any_of(volume.legs().begin(), volume.legs().end(), runs_full))
-        desired_.filling.push_back({.volume_uuid = volume.uuid(),
-                                    .epoch = volume.epoch(),
-                                    .data_bytes = volume.legs(0).pool_data_bytes(),
-                                    .volume = volume.name(),
-                                    .spare = model::has_all_blocks(volume.legs(0))});
 }
 
 /// A standby loads the modules for the legs in advance, so that hosts do not wait for them in a

@@ -75,6 +75,9 @@ struct Desired {
     std::vector<RecordGrowth> grown;
     /// Thin volumes on this node whose pools are running out of space.
     std::vector<GrowPools> filling;
+    /// Progress of the balloons and of the sparse members on this node that is not recorded yet.
+    std::vector<RecordBalloon> balloons;
+    std::vector<RecordLimit> limits;
     /// Progress of the volumes that are being flattened, which is not recorded yet.
     std::vector<RecordFlatten> flattening;
     /// The steps of migrations that precede all others, in order. Hosts may be waiting for them.

@@ -145,6 +145,9 @@ class DesiredBuilder {
     void keep_grown(const v1::Volume& volume);
     [[nodiscard]] std::uint64_t sectors_there(const std::string& uuid) const;
     void fill(const v1::Volume& volume);
+    void report_balloon(const v1::Volume& volume, const v1::Leg& leg);
+    void follow_limits(const v1::Volume& volume);
+    void follow_limit(const v1::Volume& volume, const v1::Leg& leg, const v1::LogicalDisk& member);
     void report_growth(const v1::Volume& volume, std::optional<std::uint32_t> controller,
                        std::uint64_t size_bytes);
 

@@ -122,7 +122,9 @@ std::optional<Step> DesiredBuilder::next_copy_step(const v1::Volume& volume,
 void DesiredBuilder::start_move(const v1::Leg& leg, const v1::LogicalDisk& member) {
     const DmDevice* copy = find_copy_to(reach_.actual(), member.successor());
     if (copy != nullptr && copy->copy.state == DNVME_COPY_IDLE && reach_.is_mirrored(leg, member))
-        desired_.copies.push_back({.uuid = copy->uuid, .how = DNVME_COPY_START_OVERWRITE});
+        desired_.copies.push_back(
+            {.uuid = copy->uuid,
+             .how = leg.has_sparse() ? DNVME_COPY_START_ALLOCATED : DNVME_COPY_START_OVERWRITE});
 }
 
 /// Also while the volume is down, because held reads may wait for a device that has returned. An

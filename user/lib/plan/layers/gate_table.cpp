@@ -18,6 +18,8 @@ namespace {
 constexpr std::size_t kLegCount = 2;
 constexpr std::size_t kDevice = 3;
 constexpr std::size_t kOffset = 4;
+// In the table of a member: "<device> <offset> <uuid> sparse <room in MiB> ...".
+constexpr std::size_t kSparse = 3;
 
 /// Removes the first word from @p text and returns it. A node has thousands of gates, so nothing is
 /// copied.
@@ -67,10 +69,12 @@ Extent base_extent(const DmTarget& target) {
                 .offset = number_in(word_at(target.params, kOffset)),
                 .length = target.length_sectors};
     const std::uint64_t bytes = target.length_sectors * model::kSector;
+    const std::uint64_t data = word_at(target.params, kSparse) == DNVME_MEMBER_OPT_SPARSE
+                                   ? number_in(word_at(target.params, kSparse + 1)) * model::kMiB
+                                   : model::data_in_device(bytes);
     return {.disk = word_at(target.params, 0),
             .offset = number_in(word_at(target.params, 1)),
-            .length = (is_member ? model::space_for(true, model::data_in_device(bytes)) : bytes) /
-                      model::kSector};
+            .length = (is_member ? model::space_for(true, data) : bytes) / model::kSector};
 }
 
 std::vector<Extent> disk_extents(const DmDevice& device) {

@@ -190,6 +190,10 @@ class Layer {
         return {};
     }
 
+  protected:
+    /// Precondition: this is not the lowest layer.
+    [[nodiscard]] const Layer& lower() const { return *lower_; }
+
   private:
     const Layer* lower_;
     Scope scope_;

@@ -93,9 +93,9 @@ void wipe_members(DevicePlan& plan, const LegSpec& spec) {
 
 std::vector<LayerFactory> standard_stack() {
     return {
-        make_slices_layer,     make_checksum_layer, make_disk_gate_layer, make_member_gate_layer,
-        make_raid_layer,       make_crypt_layer,    make_pool_layer,      make_thin_layer,
-        make_lease_gate_layer, make_copy_layer,     make_frontend_layer,
+        make_slices_layer, make_checksum_layer,   make_disk_gate_layer, make_member_gate_layer,
+        make_raid_layer,   make_crypt_layer,      make_pool_layer,      make_balloon_layer,
+        make_thin_layer,   make_lease_gate_layer, make_copy_layer,      make_frontend_layer,
     };
 }
 

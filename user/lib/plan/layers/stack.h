@@ -12,6 +12,7 @@
 #include "plan/layers/frontend/frontend.h"
 #include "plan/layers/gate/gate.h"
 #include "plan/layers/raid/raid.h"
+#include "plan/layers/thin/balloon.h"
 #include "plan/layers/thin/thin.h"
 
 /// The stack of block layers of a volume (layer.h), as a whole. Pure.

@@ -10,6 +10,7 @@
 
 #include "base/words.h"
 #include "model/names.h"
+#include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/planner/planner.h"
 #include "plan/state/references.h"
@@ -120,6 +121,8 @@ class Checker {
     [[nodiscard]] Status is_only_frontend(const DmDevice& frontend) const;
     [[nodiscard]] Status keeps_its_legs(const DmDevice& frontend) const;
     [[nodiscard]] Status keeps_its_size(const DmDevice& device) const;
+    [[nodiscard]] Status keeps_its_data(const DmDevice& device) const;
+    [[nodiscard]] bool has_room_for_member(const DmDevice& slices) const;
 
     const KernelState& actual_;
     /// The holder counts of actual_. Computed lazily, because a plan may remove thousands of
@@ -204,11 +207,33 @@ Status Checker::keeps_its_legs(const DmDevice& frontend) const {
     return {};
 }
 
+/// Whether @p slices holds all that the sparse member on it maps.
+bool Checker::has_room_for_member(const DmDevice& slices) const {
+    if (!is_kind(slices.uuid, kSlicesKind))
+        return false;
+    const DmDevice* member = kSumsKind.find(state_, parse_dm_uuid(slices.uuid).value().uuid);
+    return member != nullptr && member_space(*member) &&
+           base_extent(member->table[0]).end() <= slices.sectors();
+}
+
+/// A record from before a growth of a sparse member may name slices that it no longer has.
+Status Checker::keeps_its_data(const DmDevice& device) const {
+    const auto there = state_.dm.find(device.uuid);
+    const auto before = there == state_.dm.end() ? std::nullopt : member_space(there->second);
+    const auto now = member_space(device);
+    if (before && (!now || now->growths < before->growths))
+        return refuse("the member has grown since its record was written");
+    if (before && now->room < before->needed)
+        return refuse("the member still has data in the space that it would lose");
+    return {};
+}
+
 /// A device must not shrink, because its holders have data up to its end.
 Status Checker::keeps_its_size(const DmDevice& device) const {
     const auto there = state_.dm.find(device.uuid);
-    if (there == state_.dm.end() || there->second.sectors() <= device.sectors())
-        return {};
+    if (there == state_.dm.end() || there->second.sectors() <= device.sectors() ||
+        has_room_for_member(device))
+        return keeps_its_data(device);
     return refuse(fmt::format("it would shrink from {} to {} sectors", there->second.sectors(),
                               device.sectors()));
 }

@@ -477,6 +477,10 @@ void Orderer::open() {
         add(record);
     for (const RecordGrowth& record : desired_.grown)
         add(record);
+    for (const RecordLimit& record : desired_.limits)
+        add(record);
+    for (const RecordBalloon& record : desired_.balloons)
+        add(record);
     for (const GrowPools& more : desired_.filling)
         add(more);
 }

@@ -76,9 +76,15 @@ void Orderer::follow_disk(const v1::Volume& volume, const v1::Leg& leg,
     v1::LogicalDisk mapped = member;
     if (!is_kind(old.uuid, kSlicesKind))
         mapped.clear_further_slices();
-    const DmDevice device = cut_to(
+    DmDevice device = cut_to(
         disk_devices({.volume = volume, .leg = leg, .drain_ms = desired_.drain_ms}, mapped).front(),
         old.sectors());
+    // The size of a sparse member is in its parameters.
+    if (member_space(device) && device.uuid == old.uuid) {
+        const std::string& params = old.table[0].params;
+        device.table[0].params =
+            disk_reference(member.disk_uuid()) + params.substr(params.find(' '));
+    }
     if (device.uuid != old.uuid || disk_extents(device) == disk_extents(old))
         return;
     add(ReloadDm{.device = device});

@@ -246,8 +246,17 @@ void LegJudge::judge_rebuilding(int index) {
     if ((begun && holds(member)) || has_failed_to_join(member))
         return retry_once(member);
     const RaidHealth* raid = reach_.raid(leg_);
-    if (!begun || raid == nullptr || !raid->idle || letter(index) != RaidHealth::kInSync)
+    if (!begun || raid == nullptr)
         return;
+    if (!raid->idle || letter(index) != RaidHealth::kInSync) {
+        // The bitmap then holds the progress. md does not keep that reliably in a striped array.
+        if (leg_.has_sparse() && !member.bitmap_covers() &&
+            !model::has_stripes(volume_.redundancy())) {
+            record(member, LogicalDisk::REBUILDING, member.fault_reason());
+            decisions_.records.back().is_marked = true;
+        }
+        return;
+    }
     if (reach_.passes_errors(member) ||
         (model::has_lease(volume_) && !reach_.is_probed(leg_, member)))
         return;
@@ -363,6 +372,11 @@ bool is_rebuilding_all(const v1::Leg& leg) {
     return std::ranges::any_of(leg.members(), [](const LogicalDisk& member) {
         return member.sync() == LogicalDisk::REBUILDING && !member.bitmap_covers();
     });
+}
+
+bool has_shrunk(const DmDevice& device) {
+    const auto space = member_space(device);
+    return space && space->needed <= space->limit;
 }
 
 /// No member is dropped while a previous owner that was replaced by force may still serve reads
@@ -512,6 +526,10 @@ MemberSigns member_signs(const KernelState& actual) {
             signs[uuid] = "exhausted";
         else if (device.is_low)
             signs[uuid] = "low";
+        else if (balloon_state(device) != 0)
+            signs[uuid] = balloon_state(device);
+        else if (!device.counters.empty() && has_shrunk(device))
+            signs[uuid] = "shrunk";
         else if (!preallocation_steps(actual, device).empty())
             signs[uuid] = device.preallocation;
     }
@@ -553,7 +571,8 @@ void record_member(v1::Volume& volume, const RecordMember& change, std::int64_t 
             continue;
         if (change.from == change.to) {  // the time of the failure still orders the old copies
             member.set_fault_reason(change.fault_reason);
-            member.set_bitmap_covers(member.bitmap_covers() && !change.is_outdated);
+            member.set_bitmap_covers((member.bitmap_covers() || change.is_marked) &&
+                                     !change.is_outdated);
             continue;
         }
         // The bitmap does not mark unreadable sectors, and only a rewrite repairs them.

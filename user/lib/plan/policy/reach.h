@@ -11,6 +11,7 @@
 #include "model/cluster.h"
 #include "model/names.h"
 #include "model/slices.h"
+#include "model/sparse.h"
 #include "model/topology.h"
 #include "plan/layers/gate/gate.h"
 #include "plan/layers/raid/raid.h"
@@ -66,7 +67,7 @@ class Reach {
     [[nodiscard]] std::uint64_t size_there(const v1::Volume& volume,
                                            const v1::LogicalDisk& member) const;
     [[nodiscard]] bool has_grown(const v1::Volume& volume, const v1::LogicalDisk& member) const {
-        return size_there(volume, member) >= model::data_bytes(member);
+        return size_there(volume, member) >= model::data_bytes(member) && model::is_ready(member);
     }
     /// Describes the location of a member, such as "disk d2 on node n1".
     [[nodiscard]] std::string where(const v1::LogicalDisk& member) const {

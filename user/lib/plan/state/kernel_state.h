@@ -71,6 +71,7 @@ struct DmDevice {
     std::optional<RaidHealth> raid{};  ///< arrays only
     CopyStatus copy{};                 ///< copy devices only
     bool is_low = false;               ///< pools: free space is at or below the low-water mark
+    std::uint64_t used_bytes = 0;      ///< pools: the data blocks in use, if the status was read
     bool is_exhausted = false;         ///< pools: a write found no free block
     bool is_damaged = false;           ///< pools: failed, or unable to allocate after an error
     bool is_paused = false;            ///< frontends: a Pause of this daemon still lasts

@@ -33,6 +33,9 @@ struct ReloadDm {
     /// Indices of members that rejoin the array. Only the regions marked in the write-intent bitmap
     /// are copied to them.
     std::set<int> returning{};
+    /// First marks each region in which any member has data, so that a returning member can have
+    /// any contents. The members must be sparse.
+    bool marks_allocated = false;
 };
 /// Fences a frontend or a member's gate. Succeeds only with the receipt `drained`, after which no
 /// admitted I/O can reach the device below (invariant 1). If the gate is already fenced, the action
@@ -350,6 +353,8 @@ struct RecordMember {
     std::string rival{};
     /// The disk has returned with older contents, so no bitmap marks what the member lacks.
     bool is_outdated = false;
+    /// The member stays REBUILDING, and the bitmap now marks all that it lacks.
+    bool is_marked = false;
 };
 /// Store: records that no write of a previous owner can reach the member any more. Rejected if the
 /// owner has changed since the volume's @ref epoch.
@@ -384,9 +389,9 @@ struct RecordGrowth {
     std::uint64_t size_bytes = 0;
     std::string volume;  ///< name
 };
-/// Store: allocates one more increment of disk space to each pool of a thin volume. The next plan
-/// extends the devices. Rejected like RecordReceipt, and also if a member is not in-sync or a disk
-/// is full. Succeeds without a change if the pools no longer have @ref data_bytes.
+/// Store: allocates more disk space to each pool of a thin volume. The next plan extends the
+/// devices. Rejected like RecordReceipt, and also if a disk is full. Succeeds without a change if
+/// the model::usable_bytes() of the pools are no longer @ref data_bytes.
 struct GrowPools {
     std::string volume_uuid;
     std::uint64_t epoch = 0;
@@ -394,6 +399,27 @@ struct GrowPools {
     std::string volume;  ///< name
     /// add spare blocks instead (any volume), to replace blocks leaked in crashes
     bool spare = false;
+    std::uint64_t used_bytes = 0;  ///< in the fullest pool, without its balloon
+};
+/// Store: applies model::record_balloon(). Rejected like RecordReceipt. Succeeds without a change
+/// if the balloon should no longer have @ref size_bytes.
+struct RecordBalloon {
+    std::string volume_uuid;
+    std::uint64_t epoch = 0;
+    std::string leg_uuid;
+    std::uint64_t size_bytes = 0;
+    bool is_full = false;
+    std::string volume;  ///< name
+};
+/// Store: records that a sparse member on this node is ready for its limit. Succeeds without a
+/// change if that is no longer @ref limit_bytes.
+struct RecordLimit {
+    std::string volume_uuid;
+    std::string member_uuid;
+    std::uint64_t limit_bytes = 0;
+    /// The member uses no space beyond the limit, which is therefore cut from its slices.
+    bool has_shrunk = false;
+    std::string where;  ///< "disk d2 on node n1"
 };
 /// Store: records that the pending thin device @ref thin_id of a volume exists.
 struct MarkCloned {
@@ -512,27 +538,29 @@ struct ForgetHead {
     std::string name;
 };
 
-using Action = std::variant<
-    LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm, WipeRemote,
-    ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors, CreateThin, DeleteThin, Pause,
-    Unpause, Preallocate, StartCopy, DetachCopy, CreateNvmetHost, SetHostSecret, RemoveNvmetHost,
-    AddPsk, RemovePsk, CreateSubsystem, RemoveSubsystem, CreateNamespace, AnnounceSize,
-    RemoveNamespace, SetHostView, AllowHost, DisallowHost, CreatePort, RemovePort, SetAccess,
-    LinkSubsystem, UnlinkSubsystem, Connect, Disconnect, Reauthenticate, CreateHead, SetHead,
-    EnableHead, DisableHead, RemoveHead, CreatePath, SetPriority, EnablePath, DisablePath,
-    RemovePath, MarkFormatted, RecordMember, RecordReceipt, RecordRelease, RecordServed,
-    RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots, RecordFlatten,
-    RecordMigration, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+using Action =
+    std::variant<LoadModule, CreateDm, ReloadDm, Fence, FailAll, ResumeDm, RemoveDm, WipeDm,
+                 WipeRemote, ResyncDirty, TrustParity, FailMember, ReleaseMember, HoldErrors,
+                 CreateThin, DeleteThin, Pause, Unpause, Preallocate, StartCopy, DetachCopy,
+                 CreateNvmetHost, SetHostSecret, RemoveNvmetHost, AddPsk, RemovePsk,
+                 CreateSubsystem, RemoveSubsystem, CreateNamespace, AnnounceSize, RemoveNamespace,
+                 SetHostView, AllowHost, DisallowHost, CreatePort, RemovePort, SetAccess,
+                 LinkSubsystem, UnlinkSubsystem, Connect, Disconnect, Reauthenticate, CreateHead,
+                 SetHead, EnableHead, DisableHead, RemoveHead, CreatePath, SetPriority, EnablePath,
+                 DisablePath, RemovePath, MarkFormatted, RecordMember, RecordReceipt, RecordRelease,
+                 RecordServed, RecordGrowth, GrowPools, RecordBalloon, RecordLimit, MarkCloned,
+                 ForgetThins, RecordSnapshot, AbortSnapshots, RecordFlatten, RecordMigration,
+                 RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 template <class Step, class... Kinds>
 concept OneOf = (std::same_as<Step, Kinds> || ...);
 
 /// The steps that change the store instead of the kernel.
 template <class Step>
-concept StoreStep =
-    OneOf<Step, MarkFormatted, RecordMember, RecordReceipt, RecordRelease, RecordServed,
-          RecordGrowth, GrowPools, MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots,
-          RecordFlatten, RecordMigration, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
+concept StoreStep = OneOf<Step, MarkFormatted, RecordMember, RecordReceipt, RecordRelease,
+                          RecordServed, RecordGrowth, GrowPools, RecordBalloon, RecordLimit,
+                          MarkCloned, ForgetThins, RecordSnapshot, AbortSnapshots, RecordFlatten,
+                          RecordMigration, RecordBoot, ForgetVolume, ForgetHost, ForgetHead>;
 
 /// Returns the dm device as @p action leaves it. Null unless the action loads a table.
 inline const DmDevice* device_of(const Action& action) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -92,6 +93,12 @@ class Disks {
     virtual Status clear_label(const std::string& path, const std::string& disk_uuid) = 0;
     /// @p disk is from labelled(). Performs no I/O.
     virtual std::shared_ptr<RawDisk> raw(const BlockDevice& disk) = 0;
+    /// Returns the work that discards a range of @p disk, in bytes. No table may map the range now,
+    /// and none that does is loaded until that work has run or is destroyed. It blocks, and any
+    /// thread may run it once. It succeeds on a disk that does not support discards.
+    virtual Result<std::function<Status()>> prepare_discard(const BlockDevice& disk,
+                                                            std::uint64_t offset,
+                                                            std::uint64_t length) = 0;
     /// Finds a device, or a namespace to which this node is connected, without any I/O to it.
     /// Errors: not_found.
     virtual Result<ForeignDevice> find_foreign(const v1::ForeignSource& source) = 0;

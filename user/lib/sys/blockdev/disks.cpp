@@ -16,6 +16,7 @@
 
 #include "model/layout.h"
 #include "sys/blockdev/block_users.h"
+#include "sys/blockdev/discard_lock.h"
 #include "sys/blockdev/raw_disk.h"
 #include "sys/blockdev/signatures.h"
 #include "sys/blockdev/zero.h"
@@ -317,6 +318,18 @@ Status LinuxDisks::clear_label(const std::string& path, const std::string& disk_
 
 std::shared_ptr<RawDisk> LinuxDisks::raw(const BlockDevice& disk) {
     return std::make_shared<LinuxRawDisk>(disk.path, disk.label_uuid);
+}
+
+Result<std::function<Status()>> LinuxDisks::prepare_discard(const BlockDevice& disk,
+                                                            std::uint64_t offset,
+                                                            std::uint64_t length) {
+    auto lock = lock_for_discard(disk.label_uuid, offset, length);
+    if (!lock)
+        return pass(lock.error());
+    return [disk, offset, length, lock = std::make_shared<Fd>(*std::move(lock))] {
+        const Fd held = std::move(*lock);
+        return LinuxRawDisk(disk.path, disk.label_uuid).discard(offset, length);
+    };
 }
 
 }  // namespace dnvme::sys

@@ -42,6 +42,8 @@ class LinuxDisks final : public Disks {
                        const std::string& cluster_uuid) override;
     Status clear_label(const std::string& path, const std::string& disk_uuid) override;
     std::shared_ptr<RawDisk> raw(const BlockDevice& disk) override;
+    Result<std::function<Status()>> prepare_discard(const BlockDevice& disk, std::uint64_t offset,
+                                                    std::uint64_t length) override;
     Result<ForeignDevice> find_foreign(const v1::ForeignSource& source) override {
         return find_foreign_device(source);
     }

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sys/blockdev/raw_disk.h"
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
 #include <vector>
 
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/number.h"
@@ -72,6 +75,15 @@ Status LinuxRawDisk::write(std::uint64_t offset, std::string_view data) {
         return write_to(writer_);
     return open(O_RDWR | O_DSYNC).and_then([&](Fd device) {
         return write_to(stays_open_ ? writer_ = std::move(device) : device);
+    });
+}
+
+Status LinuxRawDisk::discard(std::uint64_t offset, std::uint64_t length) const {
+    return open(O_RDWR).and_then([&](const Fd& device) -> Status {
+        std::array range{offset, length};
+        if (::ioctl(device.get(), BLKDISCARD, range.data()) != 0 && errno != EOPNOTSUPP)
+            return refused(errno, "discard on " + path_);
+        return {};
     });
 }
 

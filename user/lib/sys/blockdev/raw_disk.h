@@ -19,6 +19,8 @@ class LinuxRawDisk final : public RawDisk {
     Status write(std::uint64_t offset, std::string_view data) override;
     void stay_open() override { stays_open_ = true; }
     std::optional<std::uint64_t> written_bytes() override;
+    /// See Disks::prepare_discard().
+    [[nodiscard]] Status discard(std::uint64_t offset, std::uint64_t length) const;
 
   private:
     /// Checks the label, because another disk may have taken the path.

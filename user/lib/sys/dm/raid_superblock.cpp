@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <climits>
 #include <limits>
 #include <memory>
 #include <span>
@@ -36,6 +37,7 @@ constexpr std::string_view kBitmapMagic = "bitm";
 constexpr std::size_t kBitmapEventsAt = 24;  // events
 constexpr std::size_t kClearedAt = 32;       // events_cleared
 constexpr std::size_t kStateAt = 48;         // state, 32 bits
+constexpr std::size_t kRegionAt = 52;        // chunksize in bytes, 32 bits
 constexpr std::uint8_t kStale = 1 << 1;      // BITMAP_STALE, in its first byte
 
 bool is_superblock(const RaidSuperblock& superblock) {
@@ -220,6 +222,18 @@ Status trust_sync_on(const std::string& path) {
         });
 }
 
+Status restart_resync_on(const std::string& path) {
+    return with_block<RaidSuperblock>(
+        path, O_RDWR, [&](const Fd& device, RaidSuperblock& superblock) {
+            RaidSuperblock trusted = superblock;
+            if (!trust_sync(trusted) || trusted.bytes == superblock.bytes)
+                return Status();
+            return distrust_sync(superblock).and_then([&] {
+                return write_block(device, path, superblock);
+            });
+        });
+}
+
 Status rewrite_on(const std::string& path) {
     return with_block<RaidSuperblock>(path, O_RDWR | O_EXCL,
                                       [&](const Fd& device, const RaidSuperblock& block) {
@@ -275,6 +289,43 @@ bool forget_failures(RaidSuperblock& superblock, std::uint64_t members) {
 Status forget_failures_on(const std::vector<std::string>& paths, std::uint64_t members) {
     const auto forget = [&](RaidSuperblock& one) { return forget_failures(one, members); };
     return edit_with_all_marks(paths, forget, forget);
+}
+
+Result<bool> edit_marks(std::span<std::uint8_t> bitmap, const RaidMarks& marks) {
+    const std::uint64_t region = static_cast<std::uint32_t>(number_at(bitmap, kRegionAt));
+    if (!std::equal(kBitmapMagic.begin(), kBitmapMagic.end(), bitmap.begin()) || region == 0)
+        return fail(Code::internal, "there is no md write-intent bitmap");
+    const std::span bits = bitmap.subspan(kBitmapSuperblockBytes);
+    if (model::divide_up(marks.size, region) > bits.size() * CHAR_BIT)
+        return fail(Code::internal, "the write-intent bitmap is too short");
+    const std::vector before(bits.begin(), bits.end());
+    const std::uint64_t end = model::divide_up(std::min(marks.span, marks.size), region);
+    for (const model::Piece& range : marks.dirty) {
+        const std::uint64_t last =
+            std::min(end, model::divide_up(range.offset + range.size, region));
+        for (std::uint64_t bit = range.offset / region; bit < last; bit++)
+            bits[bit / CHAR_BIT] |= static_cast<std::uint8_t>(1U << bit % CHAR_BIT);
+    }
+    if (end % CHAR_BIT != 0)
+        bits[end / CHAR_BIT] &= static_cast<std::uint8_t>((1U << end % CHAR_BIT) - 1);
+    std::ranges::fill(bits.subspan(model::divide_up(end, CHAR_BIT)), 0);
+    return !std::ranges::equal(bits, before);
+}
+
+/// A failover waits for this, so it reads the long form only if the first block does not suffice.
+Status edit_marks_on(const std::string& path, const RaidMarks& marks) {
+    return with_block<RaidHead>(path, O_RDWR, [&](const Fd& device, RaidHead& head) -> Status {
+        if (const auto changed = edit_marks(head.bitmap.bytes, marks))
+            return *changed ? write_block(device, path, head) : Status();
+        const auto metadata = std::make_unique<RaidMetadata>();
+        if (Status read = read_block(device, path, *metadata); !read)
+            return read;
+        const std::span all(reinterpret_cast<std::uint8_t*>(metadata.get()), sizeof(RaidMetadata));
+        const auto changed = edit_marks(all.subspan(kRaidSuperblockBytes), marks);
+        if (!changed)
+            return pass(changed.error(), path);
+        return *changed ? write_block(device, path, *metadata) : Status();
+    });
 }
 
 Status make_returning(RaidSuperblock& superblock, int position, std::uint64_t events_cleared) {

@@ -4,11 +4,13 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/result.h"
+#include "model/growth.h"
 
 /// Edits dm-raid's superblock, which is at the start of a member's metadata device.
 ///
@@ -61,6 +63,10 @@ Status keep_marks(RaidHead& head);
 /// Applies distrust_sync() and keep_marks() to the metadata device at @p path, which must not be in
 /// use. First sets all bits if the bitmap is out of date or the array may lack parity.
 Status distrust_sync_on(const std::string& path);
+
+/// If the suspended array of the metadata device at @p path was resynchronizing, applies
+/// distrust_sync(). dm-raid would otherwise continue that work without the bitmap.
+Status restart_resync_on(const std::string& path);
 
 /// The opposite of distrust_sync(): marks the array as fully in sync. Pure. Errors: as
 /// distrust_sync().
@@ -118,6 +124,20 @@ bool forget_failures(RaidSuperblock& superblock, std::uint64_t members);
 /// operator has promoted, and dm-raid would trust the newer superblock of another pair. In that
 /// case all bitmap bits are set first, because md may read the bitmap of the old copy.
 Status forget_failures_on(const std::vector<std::string>& paths, std::uint64_t members);
+
+/// A change of a write-intent bitmap. Its addresses are bytes of the array for a raid10, and
+/// otherwise bytes of a data device.
+struct RaidMarks {
+    std::uint64_t size = 0;  ///< all that the bitmap covers
+    std::uint64_t span = 0;  ///< the regions from here on are cleared: they were never written
+    std::vector<model::Piece> dirty{};  ///< the regions of these ranges are set, within the span
+};
+
+/// Applies @p marks to @p bitmap, which begins with its superblock. Returns whether that changed
+/// anything. Pure. Errors: internal (it is not a bitmap, or is too short).
+Result<bool> edit_marks(std::span<std::uint8_t> bitmap, const RaidMarks& marks);
+/// Applies edit_marks() to the metadata device at @p path, whose array is suspended or stopped.
+Status edit_marks_on(const std::string& path, const RaidMarks& marks);
 
 /// Converts the superblock of an in-sync member into that of the returning member @p position,
 /// which is to receive only the regions marked in the write-intent bitmap. Pure.

@@ -12,8 +12,10 @@
 #include "base/number.h"
 #include "base/words.h"
 #include "model/names.h"
+#include "plan/layers/gate_table.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
+#include "sys/blockdev/discard_lock.h"
 #include "sys/blockdev/zero.h"
 #include "sys/dm/dm_refs.h"
 #include "sys/dm/raid_superblock.h"
@@ -61,6 +63,9 @@ struct LinuxKernel::Runner {
         return a.module == model::command_module ? CommandDevice::load() : load_module(a.module);
     }
     Status operator()(const plan::CreateDm& a) const {
+        if (plan::is_array(a.device) && a.device.table[0].params.starts_with("raid6") &&
+            a.device.table[0].params.find(" nosync ") != std::string::npos)
+            return kernel.create_synced_raid6(a.device);
         const auto device = kernel.with_numbers(a.device);
         if (!device)
             return pass(device.error());
@@ -299,6 +304,13 @@ Result<DeviceMap> LinuxKernel::devices_below(const plan::DmDevice& device) {
 }
 
 Result<plan::DmDevice> LinuxKernel::with_numbers(const plan::DmDevice& device) {
+    for (const plan::Extent& extent : plan::disk_extents(device)) {
+        if (Status free =
+                wait_for_discards(uuids_in(std::string(extent.disk), "disk").at(0),
+                                  extent.offset * model::kSector, extent.length * model::kSector);
+            !free)
+            return pass(free.error());
+    }
     const auto devices = devices_below(device);
     if (!devices)
         return pass(devices.error());

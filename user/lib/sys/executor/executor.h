@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "model/growth.h"
 #include "sys/backend/backend.h"
 #include "sys/blockdev/disks.h"
 #include "sys/dm/dm_client.h"
@@ -104,9 +105,14 @@ class LinuxKernel final : public Kernel {
     /// nothing for other devices.
     Result<SlowSteps::Step> preparing(const plan::CreateDm& a);
     Result<SlowSteps::Step> preparing(const plan::ReloadDm& a);
+    /// The ranges in which any member of @p array has data, as offsets in the members.
+    Result<std::vector<model::Piece>> allocated_in(const plan::DmDevice& array);
+    /// Creates a raid6 whose members read as zeroes. dm-raid refuses the option nosync for it.
+    Status create_synced_raid6(const plan::DmDevice& array);
     /// @p device is the device of @p a after with_numbers().
     Status reload_array(const plan::ReloadDm& a, const plan::DmDevice& device);
-    /// Returns @p device with the references in its table replaced by device numbers.
+    /// Returns @p device with the references in its table replaced by device numbers. Waits
+    /// for discards in the parts of disks that it maps.
     Result<plan::DmDevice> with_numbers(const plan::DmDevice& device);
     /// Resolves the devices that the table refers to. A problem with a disk is an error; other
     /// missing devices are omitted from the result.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -10,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "plan/layers/raid/raid.h"
+#include "repair/kernel_leg.h"
 #include "sys/dm/raid_failures.h"
 #include "sys/dm/raid_superblock.h"
 #include "sys/executor/executor.h"
@@ -82,27 +84,61 @@ Status readmit_lone_members(const MetadataPaths& paths) {
     return lone == 0 ? Status() : forget_failures_on(all_of(paths), lone);
 }
 
+/// Whether md must compute the parity of the part by which the array grows. On sparse members,
+/// that part reads as zeroes.
+bool syncs_new_part(const plan::DmDevice& array) {
+    return has_parity(array) && !plan::raid_span(array);
+}
+
+/// For an array on sparse members: marks the @p allocated ranges of the members, and clears the
+/// marks beyond its span, which would make md copy the whole virtual size.
+Status fit_marks(const plan::DmDevice& array, const MetadataPaths& paths,
+                 const std::vector<model::Piece>& allocated = {}) {
+    const auto span = plan::raid_span(array);
+    if (!span)
+        return {};
+    const std::uint64_t factor =
+        has_level(array, "raid10") ? plan::raid_metadata(array.table[0]).size() / 2 : 1;
+    RaidMarks marks{.size = sizes_of(array).member * model::kSector * factor,
+                    .span = *span * model::kSector * factor};
+    for (const model::Piece& range : allocated) {
+        const std::uint64_t begin = std::max(range.offset, plan::kRaidMetadata);
+        if (const std::uint64_t end = range.offset + range.size; begin < end)
+            marks.dirty.push_back(
+                {.offset = (begin - plan::kRaidMetadata) * factor, .size = (end - begin) * factor});
+    }
+    Status done;
+    for (const auto& [position, path] : paths)
+        done = done.and_then([&, &path = path] { return edit_marks_on(path, marks); });
+    return done;
+}
+
 Status prepare_start(const plan::DmDevice& array, const MetadataPaths& paths) {
-    if (has_parity(array) && !lacks_member(array))
+    if (syncs_new_part(array) && !lacks_member(array))
         return grow_unsynced_on(all_of(paths), sizes_of(array));
     for (const auto& [position, path] : paths) {
         if (Status reported = set_sizes_on(path, sizes_of(array)); !reported)
             return reported;
     }
-    return has_level(array, "raid10") ? readmit_lone_members(paths) : Status();
+    return (has_level(array, "raid10") ? readmit_lone_members(paths) : Status()).and_then([&] {
+        return fit_marks(array, paths);
+    });
 }
 
 Status prepare_reload(const plan::DmDevice& array, const MetadataPaths& paths,
-                      const std::set<int>& returning) {
+                      const std::set<int>& returning, const std::vector<model::Piece>& allocated) {
     MetadataPaths in_sync = paths;
     std::erase_if(in_sync, [&](const auto& member) { return returning.contains(member.first); });
     if (in_sync.empty())
         return fail(Code::internal,
                     "all members of the array are returning, so none is a source for the resync");
-    Status done = has_parity(array) ? grow_unsynced_on(all_of(in_sync), sizes_of(array)) : Status();
+    Status done = syncs_new_part(array) ? grow_unsynced_on(all_of(in_sync), sizes_of(array))
+                                        : fit_marks(array, in_sync, allocated);
     for (const std::string& path : all_of(in_sync)) {
-        if (done && !has_parity(array))
+        if (done && !syncs_new_part(array))
             done = set_sizes_on(path, sizes_of(array));
+        if (done && plan::raid_span(array))
+            done = restart_resync_on(path);
         if (done)
             done = count_event_on(path);
     }
@@ -168,7 +204,50 @@ Result<SlowSteps::Step> LinuxKernel::preparing(const plan::ReloadDm& a) {
         if (Status tried = try_member(path); !tried)
             return pass(tried.error(), fmt::format("member {}", position));
     }
-    return [a, paths = *std::move(paths)] { return prepare_reload(a.device, paths, a.returning); };
+    auto allocated = a.marks_allocated ? allocated_in(a.device) : std::vector<model::Piece>();
+    if (!allocated)
+        return pass(allocated.error());
+    return [a, paths = *std::move(paths), allocated = *std::move(allocated)] {
+        return prepare_reload(a.device, paths, a.returning, allocated);
+    };
+}
+
+/// The array keeps running. It is degraded, so its bitmap records all that is written from now on.
+Result<std::vector<model::Piece>> LinuxKernel::allocated_in(const plan::DmDevice& array) {
+    const std::uint64_t bytes =
+        plan::kRaidMetadata +
+        std::min(plan::raid_span(array).value(), sizes_of(array).member) * model::kSector;
+    const auto all = std::make_shared<std::vector<model::Piece>>();
+    for (const std::string& gate : plan::raid_metadata(array.table[0])) {
+        const auto ask = [gate, bytes, all] {
+            return repair::allocated_below(gate, bytes).map([&](const auto& ranges) {
+                all->insert(all->end(), ranges.begin(), ranges.end());
+            });
+        };
+        const auto began = DmClient::Clock::now();
+        const auto is_stuck = [&] { return dm_.is_stuck(gate, began); };
+        if (Status asked = gate.empty() ? Status() : superblocks_.run(gate, ask, is_stuck); !asked)
+            return pass(asked.error(), "read the allocation of a member");
+    }
+    return *all;
+}
+
+/// A first instance of the array writes the superblocks, which are then marked as in sync.
+Status LinuxKernel::create_synced_raid6(const plan::DmDevice& array) {
+    plan::DmDevice plain = array;
+    plain.table[0].params = plan::normalise_params("raid", array.table[0].params);
+    const auto device = with_numbers(plain);
+    const auto paths = metadata_paths(dm_, plain);
+    if (!device || !paths)
+        return pass(device ? paths.error() : device.error());
+    Status done = dm_.create(*device).and_then([&] { return dm_.remove(array.uuid); });
+    const RaidMarks none{.size = sizes_of(array).member * model::kSector, .span = 0};
+    for (const std::string& path : all_of(*paths)) {
+        done = done.and_then([&] { return trust_sync_on(path); }).and_then([&] {
+            return edit_marks_on(path, none);
+        });
+    }
+    return done.and_then([&] { return dm_.create(*device); });
 }
 
 /// A stopping array records the regions that its members have missed. The new array reads the

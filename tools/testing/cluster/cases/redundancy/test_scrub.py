@@ -22,6 +22,9 @@ KNOWN_AT_MIB = 12
 # With every layout, 4 MiB from this offset of a member lie within the known data.
 DAMAGE_AT = RAID_METADATA + 8 * MIB
 DAMAGE = 4 * MIB
+# See struct dnvme_member_report.
+PIECE = 1 << 16
+REPORT_CELLS = 4 + 256 * 5
 
 
 def fill_with_garbage(node: StorageNode, device: str) -> None:
@@ -40,8 +43,18 @@ def known_data(host: Host, device: str) -> str:
         f"dd if={device} {KNOWN} skip={KNOWN_AT_MIB} iflag=direct | md5sum").stdout
 
 
+def place_of(node: StorageNode, member: str, offset: int) -> int:
+    """Where a sparse member stores the data at this offset, according to its inspect window."""
+    window = (1 << 52) + (offset // MIB * 8 + 1) * MIB
+    cell = int(node.machine.run(
+        f"dd if=/dev/mapper/dnvme-sums-{member} bs=4096 count=1 iflag=direct,skip_bytes "
+        f"skip={window} | od -An -tu4 -N4 -j{REPORT_CELLS + offset % MIB // PIECE * 4}").stdout)
+    return (cell - 1) * PIECE + offset % PIECE if cell else offset
+
+
 class Region:
-    """A range of a member of the first leg, accessed directly on its disk."""
+    """A range of a member of the first leg, accessed directly on its disk. With checksums, the data
+    starts at 1 MiB, and a range within one extent is found wherever the member stores it."""
 
     def __init__(self, node: StorageNode, volume: str, member: int, offset: int = DAMAGE_AT,
                  size: int = DAMAGE) -> None:
@@ -50,6 +63,8 @@ class Region:
                     if view["disk"]["uuid"] == record["disk_uuid"])
         self.node, self.size = node, size
         self.disk, self.path = view["disk"]["name"], view["current_path"]
+        if record.get("checksums") and offset >= MIB >= offset % MIB + size:
+            offset = place_of(node, record["uuid"], offset - MIB) + MIB
         self.offset = int(record["offset_bytes"]) + offset
 
     def overwrite(self, start: int = 0, size: int = 0) -> None:

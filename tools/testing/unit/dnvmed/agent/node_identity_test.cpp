@@ -114,12 +114,14 @@ TEST_F(NodeChanges, WrongNameIsReportedOnOtherNodes) {
     EXPECT_TRUE(node("renamed").kernel() == before);
 }
 
-TEST_F(NodeChanges, ResizedDisksAreReported) {
+TEST_F(NodeChanges, GrownDiskIsUsedAndShrunkDiskIsReported) {
     node("n2").inject([](sys::Simulator& sim) { sim.resize_disk("/dev/sim0", 2ULL << 40); });
     node("n3").inject([](sys::Simulator& sim) { sim.resize_disk("/dev/sim0", 1ULL << 39); });
     node("n2").look_around();
     node("n3").look_around();
-    EXPECT_TRUE(eventually([&] { return reports("DISK_GROWN", "d2"); }));
+    EXPECT_TRUE(
+        eventually([&] { return loaded().cluster.disks.at("d2").size_bytes() == 2ULL << 40; }));
+    EXPECT_TRUE(eventually([&] { return !reports("DISK_GROWN", "d2"); }));
     EXPECT_TRUE(eventually([&] { return reports("DISK_DOWN", "d3"); }));
     EXPECT_FALSE(reports("DISK_DOWN", "d2"));
 }

@@ -38,6 +38,8 @@ TEST_F(ChecksumConversionTest, MovesOneMemberAtATimeOnItsOwnDisk) {
         EXPECT_EQ(model::data_bytes(successor), model::data_bytes(member(number)));
         model::end_move(member(number));
     }
+    EXPECT_TRUE(step());
+    EXPECT_TRUE(volume().legs(0).has_sparse());
     EXPECT_FALSE(step());
     EXPECT_TRUE(model::has_checksums(volume()));
     EXPECT_NE(volume().scrub().interval_s(), 0U);

@@ -54,9 +54,9 @@ void extend(v1::Volume& volume, const LegLayout& layout) {
 }
 
 void resize(v1::Volume& volume, const VolumeLayout& layout) {
-    note_resize(volume, layout.leg.member);
-    volume = with_size(volume, layout.size);
     extend(volume, layout.leg);
+    note_resize(volume, volume.legs(0));
+    volume = with_size(volume, layout.size);
 }
 
 /// For a volume without snapshots and clones.
@@ -88,10 +88,10 @@ TEST(Growth, ThinPoolGrowsInIncrements) {
     const v1::Volume full = volume_of(kGiB * 16, 1, shape);
     EXPECT_FALSE(is_thin(full));
     EXPECT_EQ(full.legs(0).pool_data_bytes(), 16 * kGiB);
-    EXPECT_FALSE(layout_filled(full, kGiB)) << "the pool is already fully provisioned";
+    EXPECT_FALSE(layout_filled({}, full, kGiB)) << "the pool is already fully provisioned";
     const v1::Volume volume = volume_of(kGiB * 16, 1, shape, true);
     EXPECT_TRUE(is_thin(volume));
-    const auto layout = layout_filled(volume, pool_increment(volume.legs(0)));
+    const auto layout = layout_filled({}, volume, pool_margin(volume.legs(0)));
     ASSERT_TRUE(layout) << layout.error().message();
     EXPECT_EQ(layout->size, volume.size_bytes());
     EXPECT_EQ(layout->pool_data, 3 * kGiB);
@@ -223,7 +223,7 @@ TEST(Growth, AThousandPoolGrowthsAddNoExtent) {
     const std::uint64_t data = volume.legs(0).pool_data_bytes();
     const std::size_t stored = stored_bytes(volume);
     for (int i = 0; i < 1000; i++)
-        extend(volume, layout_filled(volume, 64 * kMiB).value());
+        extend(volume, layout_filled({}, volume, 64 * kMiB).value());
     EXPECT_THAT(pool_areas(volume.legs(0)).data,
                 ElementsAre(Piece{volume.legs(0).pool_metadata_bytes(), data + 64000 * kMiB}));
     EXPECT_FALSE(was_resized(volume));
@@ -257,7 +257,7 @@ TEST(Growth, AThinVolumeCanBeFilledAfterAnyNumberOfResizes) {
     for (int i = 0; i < 200; i++)
         resize(volume, layout_grown(volume, volume.size_bytes() + kGiB).value());
     EXPECT_EQ(volume.legs(0).pool_data_bytes(), data);
-    while (const auto more = layout_filled(volume, pool_increment(volume.legs(0))))
+    while (const auto more = layout_filled({}, volume, pool_margin(volume.legs(0))))
         extend(volume, *more);
     EXPECT_EQ(volume.legs(0).pool_data_bytes(), volume.size_bytes());
 }
@@ -340,7 +340,7 @@ TEST_F(PoolDemand, OnlyRaisesTheLimitOfAThinPool) {
     EXPECT_EQ(needed().pool_data, base().legs(0).pool_data_bytes());
     extend(base(), needed());
     EXPECT_FALSE(has_all_blocks(base().legs(0)));
-    extend(base(), layout_filled(base(), 100 * kGiB).value());
+    extend(base(), layout_filled(cluster_, base(), 100 * kGiB).value());
     EXPECT_EQ(base().legs(0).pool_data_bytes(), 21 * kGiB);
     EXPECT_TRUE(has_all_blocks(base().legs(0)));
 }

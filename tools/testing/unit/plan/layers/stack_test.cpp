@@ -25,9 +25,9 @@ TEST(DmNames, AreStableAndOrderedBottomUp) {
     std::vector<std::string_view> names;
     for (const DeviceKind& kind : all_kinds())
         names.push_back(kind.name);
-    EXPECT_THAT(names,
-                ElementsAre("slices", "sums", "gate", "rmeta", "rdata", "raid", "crypt", "tmeta",
-                            "tdata", "pool", "thin", "leg", "stripe", "link", "copy", "frontend"));
+    EXPECT_THAT(names, ElementsAre("slices", "sums", "gate", "rmeta", "rdata", "raid", "crypt",
+                                   "tmeta", "tdata", "pool", "bthin", "balloon", "thin", "leg",
+                                   "stripe", "link", "copy", "frontend"));
 }
 
 TEST(DmNames, ContainKindAndUuid) {

@@ -162,5 +162,24 @@ TEST(RaidSuperblock, DistrustSyncRefusesForeignContent) {
     EXPECT_EQ(foreign.bytes, before.bytes);
 }
 
+TEST(RaidSuperblock, EditMarksSetsRangesAndClearsAllBeyondTheSpan) {
+    constexpr std::uint64_t kRegion = 1 << 16;
+    RaidHead head = head_with(116);
+    auto& bytes = head.bitmap.bytes;
+    bytes[54] = 1;  // the region size
+    bytes[257] = 0b1111'0000;
+    bytes[300] = 1;
+    const RaidMarks marks{.size = 1000 * kRegion,
+                          .span = 12 * kRegion + 1,
+                          .dirty = {{.offset = 5 * kRegion - 1, .size = 2},
+                                    {.offset = 11 * kRegion, .size = 9 * kRegion}}};
+    EXPECT_TRUE(edit_marks(bytes, marks).value());
+    EXPECT_EQ(bytes[256], 0b0011'0101);
+    EXPECT_EQ(bytes[257], 0b0001'1000);
+    EXPECT_EQ(bytes[300], 0);
+    EXPECT_FALSE(edit_marks(bytes, marks).value());
+    EXPECT_FALSE(edit_marks(bytes, {.size = 100'000 * kRegion})) << "the bitmap is too short";
+}
+
 }  // namespace
 }  // namespace dnvme::sys

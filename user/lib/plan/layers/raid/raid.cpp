@@ -83,14 +83,33 @@ void fail_stale(DevicePlan& plan, const v1::Leg& leg) {
     }
 }
 
+/// The step that gives a running array the table @p raid. md would continue a rebuild without the
+/// bitmap, which on sparse members copies the whole virtual size. Such a member therefore returns
+/// anew. In a striped array, the bitmap does not keep the progress reliably.
+ReloadDm reloading(const LegSpec& spec, DmDevice raid) {
+    const std::vector<std::string> gates = raid_metadata(raid.table[0]);
+    ReloadDm reload{.device = std::move(raid)};
+    for (int i = 0; spec.leg.has_sparse() && i < spec.leg.members_size(); i++) {
+        const v1::LogicalDisk& member = spec.leg.members(i);
+        if (member.sync() != v1::LogicalDisk::REBUILDING ||
+            gates.at(static_cast<std::size_t>(i)).empty())
+            continue;
+        reload.returning.insert(i);
+        reload.marks_allocated |=
+            !member.bitmap_covers() || model::has_stripes(spec.volume.redundancy());
+    }
+    return reload;
+}
+
 /// The array keeps its size, because its members have not grown yet.
-void reload_without_leaving(DevicePlan& plan, const v1::Leg& leg) {
+void reload_without_leaving(DevicePlan& plan, const LegSpec& spec) {
+    const v1::Leg& leg = spec.leg;
     if (leaving_gates(plan, leg).empty())
         return;
     DmDevice raid = plan.wanted.dm.at(array_of(leg));
     for (const v1::LogicalDisk* member : entering_members(plan, leg))
         raid = without_member(std::move(raid), *member);
-    plan.add(ReloadDm{.device = cut_to(raid, plan.actual.dm.at(raid.uuid).sectors())});
+    plan.add(reloading(spec, cut_to(raid, plan.actual.dm.at(raid.uuid).sectors())));
 }
 
 /// Takes the pool of a leg without redundancy off a member gate that is removed, as after a move.
@@ -140,23 +159,28 @@ void assemble(DevicePlan& plan, const LegSpec& spec, const Members& members) {
 }
 
 /// Adds members to a running array. Each is rebuilt completely, unless the bitmap covers all that
-/// it has missed.
+/// it has missed. For sparse members, it does once the allocated regions are marked.
 void add_members(DevicePlan& plan, const v1::Leg& leg, const Members& members) {
     std::set<int> rebuilt;
     std::set<int> returning;
+    bool marks_allocated = false;
     for (int i = 0; i < leg.members_size(); i++) {
         const v1::LogicalDisk& member = leg.members(i);
         if (std::ranges::count(members, &member) == 0)
             continue;
         load_gates_for_assembly(plan, member);
-        (member.bitmap_covers() ? returning : rebuilt).insert(i);
-        if (!member.bitmap_covers())
+        const bool returns = member.bitmap_covers() || leg.has_sparse();
+        marks_allocated |= returns && !member.bitmap_covers();
+        (returns ? returning : rebuilt).insert(i);
+        if (!returns)
             plan.add(WipeDm{.uuid = kRmetaKind.dm_uuid(model::gate_uuid(member)),
                             .offset_bytes = 0,
                             .length_bytes = kRaidMetadata});
     }
     const DmDevice& raid = plan.wanted.dm.at(array_of(leg));
-    plan.add(ReloadDm{.device = with_rebuild(raid, rebuilt), .returning = returning});
+    plan.add(ReloadDm{.device = with_rebuild(raid, rebuilt),
+                      .returning = returning,
+                      .marks_allocated = marks_allocated});
     hold_errors(plan, leg, members);
 }
 
@@ -213,7 +237,7 @@ class RaidLayer : public Layer {
             for (const std::string& gate : leaving_gates(plan, spec.leg))
                 plan.fail_gate(gate);
             if (!model::has_parity(spec.volume.redundancy()))
-                reload_without_leaving(plan, spec.leg);
+                reload_without_leaving(plan, spec);
         } else {
             leave_gate(plan, spec.leg);
         }
@@ -224,7 +248,7 @@ class RaidLayer : public Layer {
     /// With parity, md refuses the table during a resync. The other legs must not wait for that.
     void finish_drop(DevicePlan& plan, const LegSpec& spec) const override {
         if (model::has_parity(spec.volume.redundancy()))
-            reload_without_leaving(plan, spec.leg);
+            reload_without_leaving(plan, spec);
     }
 
     void build(DevicePlan& plan, const LegSpec& spec) const override {
@@ -236,8 +260,9 @@ class RaidLayer : public Layer {
             assemble(plan, spec, members);
         else if (!members.empty())
             add_members(plan, spec.leg, members);
-        else if (leaving_gates(plan, spec.leg).empty() || plan.grows(plan.wanted.dm.at(raid)))
-            plan.build(raid);
+        else if (plan.reload.contains(raid) &&
+                 (leaving_gates(plan, spec.leg).empty() || plan.grows(plan.wanted.dm.at(raid))))
+            plan.add(reloading(spec, plan.wanted.dm.at(raid)));
     }
 
     void finish_build(DevicePlan& plan, const LegSpec& spec) const override {
@@ -305,6 +330,13 @@ std::uint64_t raid_region(const LegLayout& leg, const model::Shape& shape) {
     return std::max(
         std::clamp(std::bit_ceil(model::divide_up(bytes, kRegions)), kMinRegion, kMaxRegion),
         std::bit_ceil(model::divide_up(bytes, kMaxRegions)));
+}
+
+std::uint64_t largest_member(const v1::Leg& leg, const model::Shape& shape) {
+    if (!model::has_raid(shape.redundancy))
+        return UINT64_MAX;
+    const std::uint64_t each = kMaxRegions * leg.region_bytes() / model::data_members(shape);
+    return kRaidMetadata + each / model::kMiB * model::kMiB;
 }
 
 Status check_regions(const v1::Volume& volume, const LegLayout& leg) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
+
 #include "plan/layers/layer.h"
 #include "plan/layers/thin/layout.h"
 
@@ -20,6 +22,8 @@ inline constexpr std::uint64_t kMaxRegions = 1ULL << 21;
 std::uint64_t raid_bytes(std::uint64_t gate_bytes, const model::Shape& shape);
 /// Returns the region size of the write-intent bitmap for a new leg, in bytes.
 std::uint64_t raid_region(const LegLayout& leg, const model::Shape& shape);
+/// The largest model::data_bytes() of a member that the bitmap of @p leg covers.
+std::uint64_t largest_member(const v1::Leg& leg, const model::Shape& shape);
 /// Checks that the bitmaps of @p volume cover legs that have grown to @p leg. Errors: invalid.
 Status check_regions(const v1::Volume& volume, const LegLayout& leg);
 
@@ -33,7 +37,7 @@ DmDevice with_rebuild(DmDevice raid, const std::set<int>& indices);
 /// Mirrors need no initial sync, because their metadata is wiped and dm-thin zeroes every block
 /// that it allocates. Parity must match the existing contents of the members, so a parity table is
 /// unchanged and md computes all parity. Blocks written in the meantime get their parity
-/// immediately.
+/// immediately. New sparse members read as zeroes, so their parity needs no sync either.
 DmDevice for_first_assembly(DmDevice raid, v1::Redundancy redundancy);
 
 /// Removes the options that affect only the first sync: sync, nosync and rebuild <i>.
@@ -45,6 +49,9 @@ bool is_array(const DmDevice& device);
 std::vector<std::string> raid_metadata(const DmTarget& raid);
 /// The sectors that the array uses on each data device.
 std::uint64_t raid_member_sectors(const DmTarget& raid);
+/// For a desired array on sparse members: the sectors of each data device beyond which nothing was
+/// ever written. Otherwise nullopt.
+std::optional<std::uint64_t> raid_span(const DmDevice& array);
 /// The size that each data device of the array must have.
 std::vector<SizeRequirement> raid_requirements(const DmTarget& target);
 

@@ -11,6 +11,7 @@
 #include "model/layout.h"
 #include "model/moves.h"
 #include "model/redundancy.h"
+#include "model/sparse.h"
 #include "plan/layers/stack.h"
 #include "plan/state/references.h"
 
@@ -25,6 +26,8 @@ using Words = std::vector<std::string>;
 /// <raid type> <#params> <chunk sectors> [<param>...] <#devs> ...
 constexpr std::size_t kRaidCount = 1;
 constexpr std::size_t kRaidChunk = 2;
+/// The key in DmDevice::counters.
+constexpr const char* kSpan = "span";
 
 /// dm-raid's name of the layout. Parity rotates, so that all members share its writes.
 const char* raid_type(v1::Redundancy redundancy) {
@@ -100,9 +103,12 @@ DmDevice raid_device(const LegSpec& spec) {
                        ? " - -"
                        : fmt::format(" {} {}", kRmetaKind.reference(model::gate_uuid(member)),
                                      kRdataKind.reference(model::gate_uuid(member)));
-    return make_device(
+    DmDevice array = make_device(
         kRaidKind, leg.uuid(), raid_bytes(gate_bytes(spec.volume, leg.members(0)), shape), "raid",
         fmt::format("{} {}{}", raid_head(leg, shape.redundancy), leg.members_size(), members));
+    if (leg.has_sparse())
+        array.counters[kSpan] = (model::span_bytes(leg) - kRaidMetadata) / kSector;
+    return array;
 }
 
 DmDevice without_member(DmDevice raid, const v1::LogicalDisk& member) {
@@ -127,7 +133,9 @@ DmDevice with_rebuild(DmDevice raid, const std::set<int>& indices) {
 }
 
 DmDevice for_first_assembly(DmDevice raid, v1::Redundancy redundancy) {
-    return model::has_parity(redundancy) ? raid : with_steering(std::move(raid), {"nosync"});
+    return model::has_parity(redundancy) && !raid_span(raid)
+               ? raid
+               : with_steering(std::move(raid), {"nosync"});
 }
 
 Words normalise_raid(const Words& words) {
@@ -166,6 +174,11 @@ std::uint64_t raid_member_sectors(const DmTarget& raid) {
     if (raid.params.starts_with("raid1"))
         return raid.length_sectors;
     return raid.length_sectors / (members - (raid.params.starts_with("raid5") ? 1 : 2));
+}
+
+std::optional<std::uint64_t> raid_span(const DmDevice& array) {
+    const auto span = array.counters.find(kSpan);
+    return span == array.counters.end() ? std::nullopt : std::optional(span->second);
 }
 
 std::vector<SizeRequirement> raid_requirements(const DmTarget& target) {

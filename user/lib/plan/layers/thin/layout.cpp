@@ -66,9 +66,16 @@ std::uint64_t pool_share(std::uint64_t leg_bytes, std::uint64_t pool_block) {
     return model::whole_blocks(std::max(leg_bytes / kShares, kMinShare), pool_block);
 }
 
-LegLayout thin_layout(LegLayout leg, const model::Shape& shape) {
+std::uint64_t least_margin(std::uint64_t pool_block) {
+    return model::whole_blocks(kMinShare, pool_block);
+}
+
+LegLayout thin_layout(LegLayout leg, const model::Shape& shape, bool is_sparse) {
     leg.thin = true;
-    leg.pool_data = std::min(leg.pool_data, 2 * pool_share(leg.size, leg.pool_block));
+    leg.pool_data = std::min(leg.pool_data, 2 * (is_sparse ? least_margin(leg.pool_block)
+                                                           : pool_share(leg.size, leg.pool_block)));
+    if (is_sparse)
+        leg.pool_metadata = pool_metadata_for(leg.pool_data / leg.pool_block);
     leg.member = member_bytes(leg, shape);
     return leg;
 }

@@ -23,7 +23,7 @@ struct LegLayout {
     std::uint64_t size;           ///< thin volume
     std::uint64_t pool_block;     ///< power of two, at least 64 KiB
     std::uint64_t pool_metadata;  ///< multiple of 1 MiB
-    std::uint64_t pool_data;      ///< whole blocks; covers pool_demand unless `thin` is set
+    std::uint64_t pool_data;      ///< usable blocks; covers pool_demand unless `thin` is set
     bool thin;                    ///< pool_data starts smaller and grows on demand
     std::uint64_t member;  ///< model::data_bytes() of each member, which all lower layers share
     std::uint64_t pool_spare = 0;   ///< whole blocks beyond pool_data that replace leaked blocks
@@ -42,11 +42,15 @@ Result<VolumeLayout> layout_volume(std::uint64_t size_bytes, std::uint32_t legs,
                                    std::uint64_t chunk_bytes, const model::Shape& shape,
                                    std::uint64_t pool_block = 0);
 
-/// Returns the initial thin layout of @p leg, whose pool has two pool_share() increments.
-LegLayout thin_layout(LegLayout leg, const model::Shape& shape);
-/// Returns the increment by which a thin pool grows: 1/16 of the leg and at least 64 MiB, in whole
-/// blocks. The pool grows when its free space falls to this amount.
+/// Returns the initial thin layout of @p leg. Its pool has twice the least margin if the members
+/// are sparse, and otherwise two pool_share() increments.
+LegLayout thin_layout(LegLayout leg, const model::Shape& shape, bool is_sparse = false);
+/// Returns the increment by which a thin pool on members that are not sparse grows: 1/16 of the leg
+/// and at least 64 MiB, in whole blocks. The pool grows when its free space falls to this amount.
 std::uint64_t pool_share(std::uint64_t leg_bytes, std::uint64_t pool_block);
+
+/// Returns the least margin of a thin pool on sparse members: 64 MiB, in whole blocks.
+std::uint64_t least_margin(std::uint64_t pool_block);
 
 /// Returns the member size that the leg needs to hold its pool.
 std::uint64_t member_bytes(const LegLayout& leg, const model::Shape& shape);

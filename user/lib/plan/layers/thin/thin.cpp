@@ -2,12 +2,14 @@
 #include "plan/layers/thin/thin.h"
 
 #include <fmt/format.h>
+#include <linux/dm-dnvme.h>
 
 #include "base/number.h"
 #include "base/words.h"
 #include "model/controllers.h"
 #include "model/growth.h"
 #include "model/layout.h"
+#include "model/sparse.h"
 #include "plan/layers/device.h"
 #include "plan/layers/gate/gate.h"
 #include "plan/layers/thin/pool_layout.h"
@@ -25,9 +27,11 @@ constexpr std::size_t kPoolWords = 4;
 constexpr std::string_view kFailWhenFull = "error_if_no_space";
 
 /// The number of free blocks at which the pool of a thin volume must grow; 0: it never does.
+///
+/// dm-thin reports the mark only once after each reload, so the end of a deflation must cause one.
 std::uint64_t low_water_mark(const v1::Leg& leg) {
     const std::uint64_t block = leg.pool_block_bytes();
-    return model::has_all_blocks(leg) ? 0 : pool_increment(leg) / block;
+    return model::has_all_blocks(leg) || model::is_deflating(leg) ? 0 : pool_margin(leg) / block;
 }
 
 /// Like low_water_mark(), from the table of an existing pool.
@@ -50,6 +54,19 @@ DmDevice pool_device(const v1::Volume& volume, const v1::Leg& leg) {
                     low_water_mark(leg), volume.has_origin() ? "2 ignore_discard" : "1"));
 }
 
+/// In an encrypted leg, the zeroes of the balloon must reach the members as they are.
+DmDevice data_device(const LegSpec& spec, const std::string& below, const std::string& array) {
+    DmDevice device =
+        linear_device(kTdataKind, spec.leg.uuid(), below, model::pool_areas(spec.leg).data);
+    if (spec.leg.has_key() && spec.leg.has_sparse()) {
+        for (DmTarget& target : device.table) {
+            target.type = DNVME_BYPASS_TARGET;
+            target.params += " " + array;
+        }
+    }
+    return device;
+}
+
 /// The legs of a multi-active volume are volumes with their own pools.
 class PoolLayer : public Layer {
   public:
@@ -63,9 +80,9 @@ class PoolLayer : public Layer {
 
     void add_leg_devices(const LegSpec& spec, std::vector<DmDevice>& devices) const override {
         const v1::Leg& leg = spec.leg;
-        const auto areas = model::pool_areas(leg);
-        devices.push_back(linear_device(kTmetaKind, leg.uuid(), below(spec), areas.metadata));
-        devices.push_back(linear_device(kTdataKind, leg.uuid(), below(spec), areas.data));
+        devices.push_back(
+            linear_device(kTmetaKind, leg.uuid(), below(spec), model::pool_areas(leg).metadata));
+        devices.push_back(data_device(spec, below(spec), lower().below(spec)));
         devices.push_back(pool_device(spec.volume, leg));
     }
 
@@ -112,6 +129,7 @@ class PoolLayer : public Layer {
             const std::uint64_t mark = loaded_mark(device);
             device.is_low =
                 mark != 0 && !pool.failed && pool.total_data_blocks - pool.used_data_blocks <= mark;
+            device.used_bytes = space_in_use(status).value_or(v1::PoolSpace()).data_bytes();
             device.is_exhausted = pool.mode == "out_of_data_space";
             device.is_damaged = pool.failed || pool.mode == "ro" || pool.needs_check;
         });

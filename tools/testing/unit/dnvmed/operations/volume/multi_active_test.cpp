@@ -254,12 +254,13 @@ TEST_F(MultiActiveTest, ThinLegsFillOneByOneAndAreResizedTogether) {
     const v1::Volume second = record("thin/1");
     machines_.at(second.node())->fill_pool(plan::kPoolKind.dm_uuid(second.legs(0).uuid()));
     node(second.node()).look_around();
-    ASSERT_TRUE(wires_.eventually([&] { return taken("thin/1") == 3 * model::kGiB; }));
-    EXPECT_EQ(taken("thin/0"), 2 * model::kGiB);
+    ASSERT_TRUE(wires_.eventually([&] { return taken("thin/1") > 128 * model::kMiB; }));
+    EXPECT_EQ(taken("thin/0"), 128 * model::kMiB);
+    const std::uint64_t larger = taken("thin/1");
     ASSERT_TRUE(grow_soon("thin", 32 * model::kGiB));
     EXPECT_EQ(record("thin").size_bytes(), 64 * model::kGiB);
-    EXPECT_EQ(taken("thin/0"), 3 * model::kGiB);
-    EXPECT_EQ(taken("thin/1"), 3 * model::kGiB);
+    EXPECT_EQ(taken("thin/0"), larger);
+    EXPECT_EQ(taken("thin/1"), larger);
 }
 
 TEST_F(MultiActiveTest, DeleteLeavesNothingOnAnyNode) {
