@@ -14,9 +14,9 @@ namespace {
 /// Each of these describes one event or one value. The next one replaces it as a whole. An Entry
 /// is one attachment of a host.
 bool is_replaced_whole(const Message& message) {
-    static const std::set<std::string> names{"OwnerChange", "ScrubPass",       "WrappedKey",
-                                             "PendingThin", "SnapshotFailure", "Evacuation",
-                                             "Entry"};
+    static const std::set<std::string> names{
+        "OwnerChange",     "ScrubPass",  "WrappedKey", "PendingThin",
+        "SnapshotFailure", "Evacuation", "Entry",      "Held"};
     return names.contains(message.GetDescriptor()->name());
 }
 

@@ -128,7 +128,7 @@ class InstallationTest(unittest.TestCase):
         self.assert_modules(new)
         self.assertEqual(self.node.run(LOADED).stdout, modules)
         self.assertNotIn(self.node.run(DAEMON).stdout, (daemon, "0\n"))
-        self.assertRegex(self.node.run("dnvmectl volume list").stdout, r"(?m)^v1 .* ok +h1$")
+        self.assertRegex(self.node.run("dnvmectl volume list").stdout, r"(?m)^v1 .* ok +h1 ")
         wait_writes()
 
         load.kill("TERM")

@@ -56,9 +56,9 @@ TEST_F(FormatTableTest, VolumeListPrintsProblemOnSeparateLine) {
     down.set_health(v1::HEALTH_DOWN);
     down.set_problem("waits for disk d2 on node n1");
     EXPECT_EQ(listed(list),
-              "NAME                SIZE    LEGS  REDUNDANCY  HEALTH  HOSTS\n"
-              "v1                  10 GiB  1     raid1       ok      -\n"
-              "a-rather-long-name  10 GiB  1     raid1       down    h1,h2\n"
+              "NAME                SIZE    LEGS  REDUNDANCY  HEALTH  HOSTS  USED\n"
+              "v1                  10 GiB  1     raid1       ok      -      -\n"
+              "a-rather-long-name  10 GiB  1     raid1       down    h1,h2  -\n"
               "  ! a-rather-long-name: waits for disk d2 on node n1\n");
 }
 
