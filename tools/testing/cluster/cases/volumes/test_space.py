@@ -244,6 +244,7 @@ class FullNodeTest(SpaceCase):
     """One of three nodes has no room left."""
 
     storage_nodes = 3
+    further_disks = []
 
     def disks_of_members(self) -> set[str]:
         names = {disk["disk"]["uuid"]: disk["disk"]["name"]
